@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     import torch
     from torch.utils.data import Dataset
 
+    from coppice.training import Test
+
 __all__ = ["Refused", "Table", "evaluate", "join", "open", "save"]
 
 open = open_run
@@ -29,10 +31,11 @@ def join(
         *,
         model: "torch.nn.Module | None" = None,
         data: "Dataset[Any] | Table | None" = None,
+        train: Callable[..., Any] | None = None,
         loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
-        test: "Dataset[Any] | Table | None" = None,
+        test: "Dataset[Any] | Table | Test | None" = None,
         client: "NumPyClient | ClientApp | None" = None,
         run_config: Config | None = None,
         node_config: Config | None = None,
@@ -49,12 +52,17 @@ def join(
     script is stopped, start it again: it resumes all runs.
 
     invitation -- the file that you have from the operator
-    model      -- any network; frozen parameters stay as they are, and do not travel
-    data       -- your samples, as pairs of input and target, or a coppice.Table
-    loss       -- loss(outputs, targets) is what training minimises, as a mean over the batch
+    model      -- any network; frozen parameters do not travel, and must equal the operator's
+    data       -- your samples: a data set with a length and samples by index, or a coppice.Table
+    train      -- your training loop. Each round calls train(model, data) with the samples that the run may use, so
+                  build your loader from that argument. A parameter named round gets the round's number, from 0. If
+                  the function returns a float, that is shown as its loss. It rules out differential privacy
+    loss       -- instead of train, lets Coppice train with plain SGD on pairs of input and target;
+                  loss(outputs, targets) is the mean over a batch
     step       -- instead of loss, for other data than pairs: step(model, batch) gives the loss of a batch
     device     -- where to train, such as "cuda"; by default, where the model is
-    test       -- samples to test the model on, if the run asks its agents to
+    test       -- test(model) returns named numbers, such as {"dice": 0.8}; with loss or step, it may be a data set
+                  instead. The scores are printed. In private runs, they never leave this machine
     client     -- instead of all these: your ClientApp or NumPyClient of Flower
     run_config -- for a ClientApp: values that differ from those in its pyproject.toml
     node_config -- for a ClientApp, such as {"partition-id": 0, "num-partitions": 3}
@@ -69,7 +77,7 @@ def join(
     Raises Refused if the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
     or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not catch it.
     """
-    trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config)
+    trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config, train)
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
     if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
@@ -77,6 +85,7 @@ def join(
         raise Refused(f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}.")
     return Bridge(trainer).serve(Child(
         "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
+        ownLoop=train is not None, buffers=list(trainer.buffers),
         maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
 
 
@@ -88,6 +97,7 @@ def evaluate(
         loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
         device: "str | torch.device | None" = None,
+        test: "Test | None" = None,
         client: "NumPyClient | ClientApp | None" = None,
         run_config: Config | None = None,
         node_config: Config | None = None,
@@ -101,6 +111,8 @@ def evaluate(
     directory -- that of 'coppice host', such as coalition
     model     -- the same network as that of the partners
     data      -- your test data, as pairs of input and target
+    test      -- instead of data and loss: test(model) returns named numbers, which are printed. If "loss" and "samples"
+                 are among them, these two and "accuracy" are published, too
     run       -- a run's id; without it, the newest run
 
     The others are those of coppice.join.
@@ -108,7 +120,15 @@ def evaluate(
     Raises Refused if the arguments are unusable, the directory has no such run, or your network does not fit the run.
     Ctrl-C raises it, too.
     """
-    trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
+    trainer: Trainer
+    if test is None:
+        trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
+    elif model is None or any(given is not None for given in (data, loss, step, client)):
+        raise Refused("test= needs model=, and replaces data, loss, step and client: leave those out.")
+    else:
+        from coppice.training import TorchTrainer
+
+        trainer = TorchTrainer(model, None, None, device, test)
     return Bridge(trainer).serve(Child("evaluate", directory=directory, run=run))
 
 
@@ -116,8 +136,11 @@ def _trainer(
         model: "torch.nn.Module | None", data: "Dataset[Any] | Table | None",
         loss: "Callable[[Any, Any], torch.Tensor] | None",
         step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None", device: "str | torch.device | None",
-        test: "Dataset[Any] | Table | None", client: Any, run_config: Config | None, node_config: Config | None,
+        test: "Dataset[Any] | Table | Test | None", client: Any, run_config: Config | None, node_config: Config | None,
+        train: Callable[..., Any] | None = None,
 ) -> Trainer:
+    if train is not None and any(given is not None for given in (loss, step, client)):
+        raise Refused("train= replaces loss, step and client: leave those out.")
     if model is not None and not hasattr(model, "state_dict"):
         raise Refused(f"model= takes a torch.nn.Module, not a {type(model).__name__}: {WRAP}.")
     if is_app(client):
@@ -126,15 +149,20 @@ def _trainer(
         raise Refused("Only a ClientApp of Flower reads run_config and node_config: leave them out.")
     if client is not None:
         return FlowerTrainer(client)
-    if model is None or data is None or not (loss or step):
-        raise Refused("Give model, data and loss, or a client.")
+    if model is None or data is None or not (train or loss or step):
+        raise Refused("Give model, data, and train or loss; or give a client.")
+    from coppice.own_loop import LoopTrainer
     from coppice.training import TorchTrainer
 
+    if train:
+        return LoopTrainer(model, data, train, device, test)
     return TorchTrainer(model, data, loss, device, test, step)
 
 
 def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str]) -> None:
     """Writes the weights of a network, such as net.npz. The operator defines a run with them.
+
+    Of frozen tensors, only names and digests are written. With them, partners check that they hold the same values.
 
     A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
 
@@ -150,10 +178,12 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     elif not hasattr(model, "state_dict"):
         raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
     else:
-        from coppice.training import Network
+        from coppice.network import Network
 
         network = Network(model)
-        shapes = network.shapes()
+        vector = network.vector()
         arrays: dict[str, Any] = {
-            name: array.reshape(shapes[name]) for name, array in zip(shapes, network.arrays(), strict=True)}
+            name: vector[network.slices[name]].reshape(shape) for name, shape in network.shapes().items()}
+        for name, digest in network.digests().items():
+            arrays[f"frozen:{name}"] = np.frombuffer(bytes.fromhex(digest), np.uint8)  # as WeightsFile.java reads it
         np.savez(file, **arrays)

@@ -28,6 +28,8 @@ def answers(outputs: Any, targets: Any) -> Answers | None:
         return Answers(1, outputs.flatten(), targets.flatten())
     if outputs.ndim != 2 or targets.ndim != 1 or targets.is_floating_point():
         return None
+    is_class = (targets >= 0) & (targets < outputs.shape[1])  # others are an ignore_index, such as -100
+    outputs, targets = outputs[is_class], targets[is_class]
     two = outputs.shape[1] == 2
     return Answers(outputs.shape[1], outputs[:, 1] - outputs[:, 0] if two else outputs.argmax(1), targets)
 

@@ -1,10 +1,11 @@
 """Answers the calls of the child process with the script's network and data, one call at a time."""
 
 import threading
+import traceback
 
 import numpy as np
 
-from coppice.child import Child, Message
+from coppice.child import Child, Message, Part
 from coppice.refused import Refused
 from coppice.terminal import read_answer
 from coppice.trainer import Arrays, ChangedError, Floats, Record, Tested, Trainer, Work
@@ -17,6 +18,7 @@ class Bridge:
         self.trainer = trainer
         self.forks: dict[str, Trainer] = {}  # by run
         self.definitions: Record = {}
+        self.tested_locally: set[str] = set()  # the runs whose scores only this script sees
         self.result: tuple[str, Floats] | None = None
         self.errors: dict[str, Exception] = {}  # of the script's own code, by the sentence that the child got
         self.asking: threading.Thread | None = None
@@ -37,10 +39,11 @@ class Bridge:
                 self.asking.join()  # leaves the terminal to the script
         assert self.result
         run, parameters = self.result
+        self._show_scores(run, "of the final model", parameters)
         print(f"You have the weights of run {run}.", flush=True)
         return self.forks[run].finish(parameters)
 
-    def _take(self, child: Child, fields: Record, arrays: list[bytes]) -> None:
+    def _take(self, child: Child, fields: Record, arrays: list[Part]) -> None:
         def ask() -> None:
             child.send({"type": "answer", "line": read_answer(child.is_alive)})
 
@@ -56,7 +59,7 @@ class Bridge:
                 fields, arrays = self._reply(fields, arrays)
                 child.send({"type": "reply", **fields}, *arrays)
 
-    def _reply(self, call: Record, arrays: list[bytes]) -> Message:
+    def _reply(self, call: Record, arrays: list[Part]) -> Message:
         """A failure does not end the script at once, because the others may need its keeper."""
         try:
             return self._compute(call, arrays)
@@ -67,19 +70,23 @@ class Bridge:
         except Exception as e:
             sentence = f"Your script fails with {e!r}."
             self.errors[sentence] = e
+            traceback.print_exc()  # at once, because the script may stay for hours as a keeper
             return {"refused": sentence, "reason": "DATA"}, []
 
-    def _compute(self, call: Record, arrays: list[bytes]) -> Message:
+    def _compute(self, call: Record, arrays: list[Part]) -> Message:
         match call["type"]:
             case "prepare":
                 if self.definitions.get(call["run"]) != call["definition"]:  # a broken link must not reset a fork
                     self.forks[call["run"]] = prepared(self.trainer, call["definition"], call["trains"])
                     self.definitions[call["run"]] = call["definition"]
+                is_asked = not call["trains"] or call["definition"]["evaluation"]["mode"] == "FEDERATED"
+                if self.trainer.tests_locally and not is_asked:
+                    self.tested_locally.add(call["run"])
                 return {}, []
             case "count":  # some clients tell it only after a trial with the network of a run
                 return {"count": max(fork.samples or 0 for fork in self.forks.values())}, []
             case "hashes":
-                hashes = self.trainer.hashes(arrays[0])
+                hashes = self.trainer.hashes(bytes(arrays[0]))
                 return {}, [] if hashes is None else [hashes]
             case "usable":
                 kept = self.forks[call["run"]].hide_rare_values(call["cohort"])
@@ -87,11 +94,7 @@ class Bridge:
                     raise Refused(f"You cannot take part in run {call['run']}: {fault}.")
                 return {"usable": list(kept)}, []
             case "train":
-                trained = self.forks[call["run"]].train(Work(
-                    call["round"], call["batches"], call["learningRate"], floats(arrays[0]), floats(arrays[1]) != 0,
-                    call["needsGradients"], call["classWeights"] or None, call.get("sensitivity")))
-                vectors = trained.delta, trained.gradients if call["needsGradients"] else trained.gradients[:0]
-                return {"loss": trained.loss}, [np.asarray(vector, "<f4").tobytes() for vector in vectors]
+                return self._train(call, floats(arrays[0]), arrays[1])
             case "test":
                 return scores(self.forks[call["run"]].test(floats(arrays[0]))), []
             case "testOwn":
@@ -99,12 +102,35 @@ class Bridge:
             case unknown:
                 raise ValueError(f"unknown call {unknown}")
 
+    def _train(self, call: Record, parameters: Floats, pruned: Part) -> Message:
+        """The bitmap of the pruned parameters lacks its trailing zeros."""
+        run, number = call["run"], call["round"]
+        if number % self.definitions[run]["evaluation"]["every"] == 0:
+            self._show_scores(run, f"before round {number}", parameters)
+        bitmap = np.frombuffer(bytes(pruned).ljust(len(parameters) // 8 + 1, b"\0"), np.uint8)
+        mask = np.unpackbits(~bitmap, count=len(parameters), bitorder="little").view(bool)
+        trained = self.forks[run].train(Work(
+            number, call["batches"], call["learningRate"], parameters, mask, call["needsGradients"],
+            call["classWeights"] or None, call.get("sensitivity")))
+        return {"loss": trained.loss}, [
+            np.asarray(vector, "<f4").view(np.uint8).data for vector in (trained.delta, trained.gradients)]
+
+    def _show_scores(self, run: str, when: str, parameters: Floats) -> None:
+        """Tests a model that the run does not ask about. Not even a failure reaches the child process."""
+        if run in self.tested_locally:
+            try:
+                print(f"Your test {when}: {self.forks[run].test(parameters)} ({run})", flush=True)
+            except Refused as e:
+                print(f"Your test {when} has failed. {e}", flush=True)
+            except Exception:
+                print(f"Your test {when} has failed:\n{traceback.format_exc()}", end="", flush=True)
+
 
 def prepared(original: Trainer, definition: Record, trains: bool) -> Trainer:
     """A trainer for a run. Raises Refused if network or data do not fit."""
     trainer, run = original.fork(), definition["runId"]
     away = f"You cannot take part in run {run}"
-    if fault := trainer.arrange(definition["model"]["tensors"]):
+    if fault := trainer.arrange(definition["model"]["tensors"]) or trainer.frozen_fault(definition["model"]):
         raise Refused(f"{away if trains else f'This is not the network of run {run}'}: {fault}.", "NETWORK")
     if fault := trainer.prepare(definition):
         raise Refused(f"{away if trains else f'Your data do not fit run {run}'}: {fault}.")
@@ -119,6 +145,6 @@ def scores(tested: Tested | None) -> Record:
     return {"samples": int(tested.samples), "loss": tested.loss, "text": str(tested), **tested.judged._asdict()}
 
 
-def floats(data: bytes) -> Floats:
-    values: Floats = np.frombuffer(data, "<f4").copy()
+def floats(data: Part) -> Floats:
+    values: Floats = np.frombuffer(data, "<f4")
     return values

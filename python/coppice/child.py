@@ -5,6 +5,7 @@ Pipe.java describes the messages.
 
 import contextlib
 import importlib.metadata
+import io
 import json
 import logging
 import os
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import threading
 import urllib.parse
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -20,14 +22,29 @@ from typing import Any
 from coppice.refused import Refused
 from coppice.trainer import Record
 
-PROTOCOL = 1  # a clone may be newer than its build
+PROTOCOL = 2  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
 
 DIAGNOSTICS = logging.getLogger("coppice.diagnostics")
 DIAGNOSTICS.addHandler(logging.NullHandler())
 DIAGNOSTICS.propagate = False  # they are printed already
 
-Message = tuple[Record, list[bytes]]
+Part = bytes | bytearray | memoryview
+Message = tuple[Record, list[Part]]
+
+OUTPUTS: "weakref.WeakSet[io.BufferedWriter]" = weakref.WeakSet()
+
+
+def release_pipes() -> None:
+    """A loader's forked workers must not keep the child process alive after the script is killed."""
+    with Path(os.devnull).open("wb") as nowhere:
+        for output in OUTPUTS:
+            if not output.closed:
+                os.dup2(nowhere.fileno(), output.fileno())
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=release_pipes)
 
 
 def launcher() -> Path:
@@ -54,6 +71,7 @@ class Child:
         # Pipes of their own, because the launcher and Java may write anything to standard output.
         (its_input, our_output), (our_input, its_output) = os.pipe(), os.pipe()
         self.input, self.output = os.fdopen(our_input, "rb"), os.fdopen(our_output, "wb")
+        OUTPUTS.add(self.output)
         self.sending = threading.Lock()
         try:
             self.process = subprocess.Popen(
@@ -83,7 +101,7 @@ class Child:
     def is_alive(self) -> bool:
         return self.process.poll() is None
 
-    def send(self, fields: Record, *arrays: bytes) -> None:
+    def send(self, fields: Record, *arrays: Part) -> None:
         parts = [json.dumps(fields, default=os.fspath).encode(), *arrays]
         with self.sending, contextlib.suppress(BrokenPipeError):  # the reader reports the child's end
             if not self.output.closed:
@@ -108,14 +126,14 @@ class Child:
                         level = logging.WARNING if found["severity"] == "warning" else logging.INFO
                         DIAGNOSTICS.log(level, found["message"], extra={"code": found["code"]})
                 case _:
-                    yield fields, arrays
+                    yield fields, [*arrays]
 
     def _number(self) -> int:
         return int(NUMBER.unpack(self._read(NUMBER.size))[0])
 
-    def _read(self, count: int) -> bytes:
-        data = self.input.read(count)
-        if len(data) < count:
+    def _read(self, count: int) -> bytearray:
+        data = bytearray(count)  # writable, so that PyTorch can use it without a copy
+        if self.input.readinto(data) < count:
             raise Refused(
                 f"Coppice's Java process has ended with exit code {self.process.wait()}: start the same script again"
                 " to continue.")

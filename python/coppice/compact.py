@@ -7,6 +7,8 @@ from typing import Any
 import torch
 from torch import nn
 
+from coppice.network import keeping_modes
+
 NORMS = (nn.modules.batchnorm._BatchNorm, nn.LayerNorm, nn.GroupNorm, nn.modules.instancenorm._InstanceNorm)
 WEIGHTED = (nn.Linear, nn.modules.conv._ConvNd)
 
@@ -59,14 +61,10 @@ def without_cut_units(model: nn.Module, active: dict[str, torch.Tensor], sample:
 
 def same_results(model: nn.Module, small: nn.Module, sample: Any) -> bool:
     """Some models name their sizes in forward(), so they cannot shrink."""
-    was_training = model.training
     try:
-        with torch.no_grad():
+        with keeping_modes(model), keeping_modes(small), torch.no_grad():
             expected, found = model.eval()(sample), small.eval()(sample)
         return bool(
             expected.shape == found.shape and (found - expected).abs().max() <= 1e-4 * expected.abs().max())
     except (RuntimeError, AttributeError):
         return False
-    finally:
-        model.train(was_training)
-        small.train(was_training)

@@ -16,6 +16,7 @@ from coppice.trainer import (
     MIN_SAMPLES,
     NEEDS_CLASSES,
     NEEDS_SAMPLES,
+    NO_VALUES,
     UNGUARDED,
     Arrays,
     Floats,
@@ -54,6 +55,9 @@ def trial_weights(shape: list[int]) -> Floats:
 class ClientTrainer(ABC):
     """Trains as a client does. The settings of the run are in its config."""
 
+    buffers = ()
+    tests_locally = False
+
     def __init__(self, example: Arrays) -> None:
         self.example = example  # none if the client does not say what it has
         self.samples: int | None = None  # that it has used in the rehearsal
@@ -91,7 +95,7 @@ class ClientTrainer(ABC):
 
     def unsupported(self, definition: Record) -> str | None:
         if definition["pruning"]["policy"] != "none":
-            return "it prunes the network, which your client cannot; define it with pruning.policy=none"
+            return "it prunes the network, which your client cannot; define it with pruning.policy=none, or use train="
         if definition["training"]["classWeights"]:
             return NEEDS_CLASSES
         if definition["training"]["weights"] == "SAMPLES":
@@ -109,6 +113,9 @@ class ClientTrainer(ABC):
         self.example = self.example or [trial_weights(shape) for shape in theirs]
         yours = [list(array.shape) or [1] for array in self.example]
         return None if theirs == yours else f"its network has arrays of {theirs}, but your client has {yours}"
+
+    def frozen_fault(self, model: Record) -> str | None:
+        return None  # only the client knows what it keeps
 
     def arrays(self, vector: Floats) -> Arrays:
         """The parts of a vector. Counters, such as those of batch normalisation, become whole numbers again."""
@@ -137,7 +144,10 @@ class ClientTrainer(ABC):
         if shapes != expected:
             raise ReplyError(f"it must return arrays of {expected}, but returned {shapes}")
         delta, loss = vector(arrays) - work.parameters, metrics.get("train_loss")
-        return Trained(delta, np.zeros_like(delta), None if loss is None else float(loss)), int(samples)
+        for array, end in zip(arrays, np.cumsum([np.size(array) for array in arrays]), strict=True):
+            if self.is_private and np.size(array) == 1 and np.asarray(array).dtype.kind == "i":
+                delta[end - 1] = 0  # the sum of batch counters would reveal the sizes of the data sets
+        return Trained(delta, NO_VALUES, None if loss is None else float(loss)), int(samples)
 
     def finish(self, parameters: Floats) -> Arrays:
         return self.arrays(parameters)

@@ -113,13 +113,13 @@ class OpenedRun:
 
         Raises Refused if the run has another network, or if the log has no model of that round that verifies.
         """
-        from coppice.training import Network
+        from coppice.network import Network, frozen_fault
 
         if not self.definition.get("model"):
             raise Refused(f"Run {self.id} has a network of Coppice: get it with 'coppice model export {self.id}'.")
         network = Network(model)
-        fault = network.arrange(self.definition["model"]["tensors"])
-        if fault:
+        theirs = self.definition["model"]
+        if fault := network.arrange(theirs["tensors"]) or frozen_fault(network.digests(), theirs):
             raise Refused(f"This is not the network of run {self.id}: {fault}.")
         _, (weights,) = self.reader.read("load", run=self.id, after=None if after is None else int(after))
         network.load(floats(weights))

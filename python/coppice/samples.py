@@ -1,5 +1,6 @@
 """Recognises samples, so that the child process can guard private runs against differencing attacks."""
 
+import dataclasses
 import hmac
 from collections.abc import Mapping
 from typing import Any
@@ -23,12 +24,19 @@ class HashedSamples(Dataset[Any]):
 
     def __getitem__(self, index: int) -> Any:
         sample = self.data[index]
-        if not self.is_random and self._hash(sample) != self.known[index]:
-            if self.has_changed:  # twice in a row
-                self._give_up()
-            self.known, self.has_changed = [], True
+        if not self.is_known(index, sample):
+            self.forget()
             raise ChangedError
         return sample
+
+    def is_known(self, index: int, sample: Any) -> bool:
+        return self.is_random or self.known[index:index + 1] == [self._hash(sample)]
+
+    def forget(self) -> None:
+        """Drops the hashes after a sample has changed."""
+        if self.has_changed:  # twice in a row
+            self._give_up()
+        self.known, self.has_changed = [], True
 
     def hashes(self, key: bytes) -> bytes | None:
         count = len(self.data)
@@ -51,12 +59,29 @@ class HashedSamples(Dataset[Any]):
 
 
 def content(sample: Any) -> bytes:
-    """The values of a sample, of any kind that PyTorch can put into a batch."""
+    """The values of a sample, of any kind that a collate_fn can put into a batch."""
     if isinstance(sample, torch.Tensor):
         values = sample.detach().to_dense().cpu()
         sample = (values.float() if values.is_floating_point() else values).numpy()
+    if not isinstance(sample, (Mapping, list, tuple)) and holds_addresses(sample):
+        sample = sample.tolist() if hasattr(sample, "tolist") else fields(sample)
     if isinstance(sample, Mapping):
         sample = [sample[name] for name in sorted(sample, key=str)]
     if isinstance(sample, (list, tuple)):
         return b"".join(len(part).to_bytes(8, "big") + part for part in map(content, sample))
     return np.asarray(sample).tobytes()
+
+
+def holds_addresses(sample: Any) -> bool:
+    """Whether NumPy would give the addresses of objects, which differ after a restart."""
+    is_array = hasattr(sample, "__array__") or hasattr(type(sample), "__array_interface__")
+    return np.asarray(sample).dtype == object if is_array else not np.isscalar(sample)
+
+
+def fields(sample: Any) -> Any:
+    """The attributes of an object such as a dataclass or a graph; otherwise its text."""
+    if dataclasses.is_dataclass(sample):
+        return [getattr(sample, field.name) for field in dataclasses.fields(sample)]
+    if hasattr(sample, "to_dict"):
+        return sample.to_dict()
+    return {name: value for name, value in getattr(sample, "__dict__", {}).items() if name[0] != "_"} or repr(sample)

@@ -8,11 +8,14 @@ from typing import Any, NamedTuple, Protocol
 import numpy as np
 import numpy.typing as npt
 
+from coppice.refused import Refused
+
 Record = dict[str, Any]
 Floats = npt.NDArray[np.float32]
 Flags = npt.NDArray[np.bool_]
 Arrays = list[npt.NDArray[Any]]
 
+NO_VALUES: Floats = np.zeros(0, np.float32)
 MIN_SAMPLES = 50
 NEEDS_SAMPLES = f"a private run needs {MIN_SAMPLES}, or the sum could show them"
 UNGUARDED = f"So take care yourself: change at least {MIN_SAMPLES} samples at once, or sums could show them."
@@ -49,7 +52,7 @@ class Trained:
     """What a trainer has found."""
 
     delta: Floats  # the change of all parameters; with differential privacy, in whole numbers
-    gradients: Floats  # summed over the steps, also those of pruned parameters
+    gradients: Floats  # summed over the steps, also those of pruned parameters; empty unless they are needed
     loss: float | None
 
 
@@ -62,12 +65,23 @@ class Judged(NamedTuple):
 
 @dataclass(frozen=True)
 class Tested:
-    samples: int
+    samples: int  # 0 if the scores must not be published
     loss: float
     judged: Judged = Judged()
+    named: dict[str, float] | None = None  # the scores of a script's own test function
+
+    @staticmethod
+    def of(returned: Any) -> "Tested":
+        """Takes the result of a test function. The log needs at least a loss and the number of samples."""
+        try:
+            named = {str(name): float(value) for name, value in returned.items()}
+        except (AttributeError, RuntimeError, TypeError, ValueError):
+            raise Refused('Your test function must return named numbers, such as {"dice": 0.8}.') from None
+        samples = int(named.pop("samples", 0)) if "loss" in named else 0
+        return Tested(samples, named.get("loss", math.nan), Judged(named.get("accuracy", math.nan)), named)
 
     def __str__(self) -> str:
-        named = {**figures(*self.judged), "loss": self.loss}
+        named = self.named or {**figures(*self.judged), "loss": self.loss}
         return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in named.items())
 
 
@@ -87,6 +101,14 @@ class Trainer(Protocol):
     @property
     def samples(self) -> int | None:
         """The number of samples, if it is known yet."""
+
+    @property
+    def buffers(self) -> Sequence[str]:
+        """The buffers that travel, and could hold samples."""
+
+    @property
+    def tests_locally(self) -> bool:
+        """Whether the script wants to see test scores, even if the run does not ask for them."""
 
     def fork(self) -> "Trainer":
         """A trainer for one run. Forks share network and data, so only one may compute at a time."""
@@ -111,6 +133,9 @@ class Trainer(Protocol):
 
     def arrange(self, tensors: list[Record]) -> str | None:
         """Takes the order of a run's definition. Returns what does not fit."""
+
+    def frozen_fault(self, model: Record) -> str | None:
+        """Names a tensor that does not travel, and differs from the network in a run's definition."""
 
     def train(self, work: Work) -> Trained: ...
 

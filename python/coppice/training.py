@@ -1,6 +1,9 @@
 """Trains any PyTorch network on any data set. The run says how: all agents train by the same rules."""
 
+import contextlib
 import copy
+import inspect
+import itertools
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 from typing import Any
@@ -13,95 +16,24 @@ from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset
 from coppice.anonymity import Anonymity
 from coppice.answers import answers, judged, middle
 from coppice.compact import without_cut_units
+from coppice.network import Network, Tensors, differing, frozen_fault, is_cache, keeping_modes
 from coppice.randomness import Randomness
 from coppice.refused import Refused
 from coppice.samples import HashedSamples, content
 from coppice.table import Table, encode
-from coppice.trainer import NEEDS_CLASSES, SUFFIXES, Arrays, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
+from coppice.trainer import NEEDS_CLASSES, NO_VALUES, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
 
 Loss = Callable[[Any, Any], torch.Tensor]
 Step = Callable[[torch.nn.Module, Any], torch.Tensor]
-Tensors = dict[str, torch.Tensor]
-Places = npt.NDArray[np.int64]
+Test = Callable[[torch.nn.Module], Mapping[str, Any]]
+Places = npt.NDArray[np.int64] | slice
+
+NEEDS_LOOP = "If your batches need a sampler or a collate_fn, pass your training loop as train=."
 
 # The same limits as those of Coppice's own agents.
 MAX_COMMON = 0.6  # share of the inputs' squares that all samples have in common
 LARGEST_VALUE = 5  # root of the inputs' mean square
 MARGIN = 1 - 1e-6  # more than all rounding errors of a record's length
-
-
-class Network:
-    """A network's trainable parameters and running statistics as one vector."""
-
-    def __init__(self, model: torch.nn.Module) -> None:
-        self.model = model
-        self.tensors: Tensors = {}  # in the order of the vector, by their names in state_dict
-        known = set()
-        for name, value in model.state_dict(keep_vars=True).items():
-            if value.is_complex() and value.requires_grad:
-                raise Refused(f"{name} has complex numbers, which cannot travel: use torch.view_as_real.")
-            is_parameter = isinstance(value, torch.nn.Parameter)
-            travels = value.requires_grad if is_parameter else bool(value.is_meta or value.isfinite().all())
-            if value.is_floating_point() and travels and id(value) not in known:
-                self.tensors[name.replace("_orig_mod.", "")] = value  # torch.compile adds this to names
-            known.add(id(value))  # a tensor may have several names
-        if not any(value.requires_grad for value in self.tensors.values()):
-            raise Refused("The model has no parameters to train.")
-        self._place()
-
-    def _place(self) -> None:
-        self.slices = {}
-        end = 0
-        for name, value in self.tensors.items():
-            self.slices[name] = slice(end, end + value.numel())
-            end += value.numel()
-
-    def _name(self, tensor: Record) -> str:
-        """The name in state_dict. A parameter that is not in a simple layer, as of a GRU, is its own layer."""
-        layer = str(tensor["layer"])
-        return layer if layer in self.tensors else f"{layer}.{SUFFIXES[tensor['role']]}"
-
-    def shapes(self) -> dict[str, list[int]]:
-        """The shapes in a run's definition. Buffers are flat there, because only weights with rows get pruned."""
-        return {
-            name: list(value.shape) if isinstance(value, torch.nn.Parameter) and value.dim() else [value.numel()]
-            for name, value in self.tensors.items()}
-
-    def arrange(self, definition: list[Record]) -> str | None:
-        """Takes the order of a run's definition. Returns what does not fit."""
-        shapes = {self._name(tensor): tensor["shape"] for tensor in definition}
-        own = self.shapes()
-        for name in [*shapes, *own]:
-            theirs, yours = shapes.get(name, "missing"), own.get(name, "missing")
-            if theirs != yours:
-                return f"{name} is {theirs} in its network, but {yours} in yours"
-        self.tensors = {name: self.tensors[name] for name in shapes}
-        self._place()
-        return None
-
-    def __len__(self) -> int:
-        return sum(value.numel() for value in self.tensors.values())
-
-    def vector(self) -> Floats:
-        return joined(self.tensors)
-
-    def arrays(self) -> Arrays:
-        return [value.detach().float().cpu().numpy() for value in self.tensors.values()]
-
-    def split(self, vector: torch.Tensor) -> Tensors:
-        """The parts of a vector, in the shapes of the tensors."""
-        return {name: vector[part].view(self.tensors[name].shape) for name, part in self.slices.items()}
-
-    def load(self, vector: Floats) -> None:
-        with torch.no_grad():
-            for name, part in self.split(torch.from_numpy(vector.copy())).items():
-                self.tensors[name].copy_(part)
-
-
-def joined(tensors: Tensors) -> Floats:
-    """The vector of these tensors."""
-    values = [value.detach().reshape(-1).float() for value in tensors.values()]
-    return np.asarray(torch.cat(values).cpu().numpy())
 
 
 def moved(batch: Any, device: torch.device) -> Any:
@@ -118,19 +50,40 @@ def moved(batch: Any, device: torch.device) -> Any:
 def check_samples(data: Any) -> None:
     """Refuses what does not give single samples."""
     if isinstance(data, DataLoader):
-        raise Refused("Give the data set instead of its DataLoader, such as loader.dataset. The run makes the batches.")
+        raise Refused(
+            "Give the data set instead of its DataLoader. To keep its sampler and collate_fn, pass your training loop"
+            " as train=, and build the loader there; loss= makes plain batches of its own.")
     if isinstance(data, IterableDataset) or not isinstance(data, Sized):
         raise Refused("The data must be a data set with a length and samples by index, such as a TensorDataset.")
     if not len(data):
         raise Refused("The data set is empty.")
 
 
+def parameters_of(loss: torch.Tensor) -> list[torch.nn.Parameter]:
+    """All parameters that backward() would reach."""
+    nodes, pending = set(), [loss.grad_fn]
+    while pending:
+        if (node := pending.pop()) is not None and node not in nodes:
+            nodes.add(node)
+            pending += [following for following, _ in node.next_functions]
+    return [leaf for node in nodes if isinstance(leaf := getattr(node, "variable", None), torch.nn.Parameter)]
+
+
+def has_nan(sample: Any) -> bool:
+    """Whether a sample holds NaN or an infinite value."""
+    if isinstance(sample, (Mapping, list, tuple)):
+        return any(map(has_nan, sample.values() if isinstance(sample, Mapping) else sample))
+    if isinstance(sample, torch.Tensor):
+        return not sample.to_dense().isfinite().all()
+    return np.asarray(sample).dtype.kind == "f" and not np.isfinite(sample).all()
+
+
 class TorchTrainer:
     """Trains with plain SGD on batches of the run's size."""
 
     def __init__(
-            self, model: torch.nn.Module, data: Dataset[Any] | Table, loss: Loss | None,
-            device: str | torch.device | None, test: Dataset[Any] | Table | None, step: Step | None = None,
+            self, model: torch.nn.Module, data: Dataset[Any] | Table | None, loss: Loss | None,
+            device: str | torch.device | None, test: Dataset[Any] | Table | Test | None, step: Step | None = None,
     ) -> None:
         """A step gives the loss of a batch. Without it, a batch has inputs and targets for the loss."""
         try:
@@ -141,10 +94,14 @@ class TorchTrainer:
         except (AssertionError, RuntimeError) as e:
             raise Refused(f'device="{device}" cannot be used: {e}') from None
         self.network = Network(model)
-        for name, value in self.network.tensors.items():
-            if value.requires_grad and value.itemsize < 4:
-                raise Refused(
-                    f"{name} is {value.dtype}, in which small changes get lost. Train in float32: model.float()")
+        self.frozen = self.network.digests()
+        self.warned: set[str] = set()
+        if extra := [name for name in model.state_dict() if name.endswith("_extra_state")]:
+            self.warn(f"{extra[0]} is neither sent nor compared, so each partner keeps its own.")
+        if loose := self.network.loose_tensors():
+            self.warn(f"{loose[0]} is a plain attribute, so it is neither sent nor compared. If all partners need the"
+                      " same values, use register_buffer.")
+        self.check_precision()
         self.small: tuple[Flags, Network, Places] | None = None  # the network that is trained under a mask
         if any(isinstance(one, Table) and (step or one.targets is None) for one in (data, test)):
             raise Refused("A Table needs targets, and loss= instead of step=.")
@@ -154,10 +111,18 @@ class TorchTrainer:
         self.data: Any = data
         self.loss = loss
         self.step = step
-        self.held_out: Any = test
-        check_samples(self.data)
-        if test is not None:
-            check_samples(self.held_out)
+        self.test_function: Test | None = test if callable(test) and not isinstance(test, Sized) else None
+        self.held_out: Any = None if self.test_function else test
+        if self.test_function:
+            try:
+                inspect.signature(self.test_function).bind(model)
+            except TypeError as e:
+                raise Refused(f"test= must be a function of the model alone: {e}.") from None
+        for samples in (self.data, self.held_out):
+            if samples is not None:
+                check_samples(samples)
+        if self.held_out is not None and not (loss or step):
+            raise Refused("Without loss=, test= must be a function that takes the model, and returns named numbers.")
         self.hashed = HashedSamples(data)
         self.hides_rare_values = False
         self.anonymity: Anonymity | None = None
@@ -165,6 +130,22 @@ class TorchTrainer:
         if self.table is None:
             self.try_out()
         self.local = self.local_buffers()
+
+    def check_precision(self) -> None:
+        for name, value in self.network.parameters().items():
+            if value.itemsize < 4:
+                raise Refused(
+                    f"{name} is {value.dtype}, in which small changes get lost. Keep the trained weights in float32,"
+                    " and use torch.autocast for mixed precision.")
+
+    def warn(self, sentence: str) -> None:
+        if sentence not in self.warned:
+            self.warned.add(sentence)
+            print(f"Warning: {sentence}", flush=True)
+
+    @property
+    def buffers(self) -> list[str]:
+        return self.network.unknown_buffers()
 
     @property
     def samples(self) -> int:
@@ -176,17 +157,13 @@ class TorchTrainer:
         return forked
 
     def local_buffers(self) -> Tensors:
-        """A copy of the buffers that do not travel, such as counters. Each run has its own."""
-        travelling = {id(value) for value in self.network.tensors.values()}
-        saved = self.network.model.state_dict()
-        return {
-            name: value.clone() for name, value in self.network.model.named_buffers()
-            if name in saved and id(value) not in travelling}
+        """A copy of the counters, which do not travel. Each run has its own."""
+        return {name: value.clone() for name, value in self.network.counters().items()}
 
     def load(self, parameters: Floats) -> None:
         self.network.load(parameters)
-        for name, value in self.local.items():
-            self.network.model.get_buffer(name).data = value.clone()
+        for name, value in self.network.counters().items():
+            value.data = self.local.get(name, value).to(value, copy=True)
 
     def rehearse(self) -> None:
         """The constructor has tried everything that needs no run."""
@@ -223,7 +200,7 @@ class TorchTrainer:
 
     def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
         self.hides_rare_values = True
-        if self.step:  # only the script understands its batches
+        if self.step or not (self.loss or self.table):  # only the script understands its batches
             return cohort
         self.anonymity = (
             self.round_table(self.table, cohort) if self.table else Anonymity(self.data, cohort, self.has_many_outputs))
@@ -232,43 +209,56 @@ class TorchTrainer:
     @torch.enable_grad()  # whatever the script has set, as for the steps
     def try_out(self) -> None:
         """Computes some samples, so that a mistake shows before others wait for this partner."""
-        try:
-            batch = self.batch(range(min(2, self.samples)), self.data)
-        except (RuntimeError, TypeError) as e:
-            raise ValueError(f"The first samples do not fit into one batch: {e}") from e
+        if not (self.loss or self.step):
+            return
+        batch = self.batch(range(min(2, self.samples)), self.data)
+        for other in range(2, self.samples, 1 + self.samples // 100):
+            with contextlib.suppress(Exception):  # runs with noise tolerate a sample that cannot be read
+                self.batch([0, other], self.data)
         if self.table:
             batch[0].zero_()  # a refusal is public, and a crafted scaling could make it depend on a cell
         described = "a batch"
         if not self.step:
             if not isinstance(batch, (list, tuple)) or len(batch) != 2:
-                raise Refused("The data must give pairs of input and target. For others, use step= instead of loss=.")
+                raise Refused("The data must give pairs of input and target. For others, use train= or step=.")
             shapes = " and ".join(
                 f"{name} of {list(part.shape)}" for name, part in zip(("inputs", "targets"), batch, strict=True)
                 if isinstance(part, torch.Tensor))
             described += f" with {shapes}"
             self.knows_classes = isinstance(batch[1], torch.Tensor) and batch[1].numel() == len(batch[1])
-        self.network.model.train(self.step is not None)  # some models compute their loss only then
-        self.network.model.zero_grad()
-        statistics = [(buffer, buffer.clone()) for buffer in self.network.model.buffers()]
+        model = self.network.model
+        model.zero_grad()
+        statistics = {name: buffer.clone() for name, buffer in model.named_buffers()}
         try:
-            loss = self.loss_of(self.network.model, batch)
-            if self.knows_classes:
-                outputs = self.network.model(batch[0])
-                self.has_many_outputs = not isinstance(outputs, torch.Tensor) or outputs.numel() > len(batch[1])
+            with keeping_modes(model):
+                model.train(self.step is not None)  # some models compute their loss only then
+                loss = self.loss_of(model, batch)
+                if self.knows_classes:
+                    outputs = model(batch[0])
+                    self.has_many_outputs = not isinstance(outputs, torch.Tensor) or outputs.numel() > len(batch[1])
         except Exception as e:
-            raise ValueError(f"The model cannot compute {described}: {e}") from e
-        for buffer, before in statistics:
-            buffer.copy_(before)
-        if any(value.grad is not None for value in self.network.tensors.values()):
-            raise Refused("Your step must only compute the loss: leave out backward() and the optimiser.")
+            raise ValueError(f"The model cannot compute {described}: {str(e).rstrip('.')}. {NEEDS_LOOP}") from e
+        for name, buffer in model.named_buffers():
+            if name in statistics and buffer.shape == statistics[name].shape:
+                buffer.data = statistics[name]
+        if any(value.grad is not None for value in self.network.parameters().values()):
+            raise Refused("Your step must only return the loss: leave out backward() and the optimiser, or use train=.")
         if not isinstance(loss, torch.Tensor) or loss.numel() != 1:
             found = f"has shape {list(loss.shape)}" if isinstance(loss, torch.Tensor) else f"is a {type(loss).__name__}"
             raise Refused(f"The loss must be a tensor with one number, the mean over a batch, but it {found}.")
         if not loss.requires_grad:
             raise Refused("The loss has no gradient. Do not use detach(), item() or torch.no_grad() on the way to it.")
+        if set(parameters_of(loss)) - set(model.parameters()):
+            raise Refused(
+                "Your loss has trainable weights outside the model, which would be neither trained nor sent. Move them"
+                " into the model, and pass your loop as train=. If they must not change, freeze them.")
 
     def batch(self, samples: Iterable[int], data: Dataset[Any]) -> Any:
-        return moved(default_collate([data[sample] for sample in samples]), self.device)
+        read = [data[sample] for sample in samples]
+        try:
+            return moved(default_collate(read), self.device)
+        except (KeyError, RuntimeError, TypeError) as e:
+            raise Refused(f"Your samples do not fit into one batch: {str(e).rstrip('.')}. {NEEDS_LOOP}") from None
 
     def loss_of(
             self, model: torch.nn.Module, batch: Any, class_weights: torch.Tensor | None = None) -> torch.Tensor:
@@ -287,7 +277,9 @@ class TorchTrainer:
 
     def scaling_fault(self) -> str | None:
         """If samples hardly differ, or have huge values, each neuron of a linear layer answers to few of them."""
-        if next(value for value in self.network.tensors.values() if value.requires_grad).dim() != 2:
+        first = next(iter(self.network.parameters().values()))
+        earlier = itertools.takewhile(lambda value: value is not first, self.network.model.parameters())
+        if first.dim() != 2 or any(value.dim() > 2 and not value.requires_grad for value in earlier):
             return None
         batch = self.batch(range(0, self.samples, 1 + self.samples // 1000), self.rounded or self.data)
         inputs = batch[0] if isinstance(batch, (list, tuple)) else None
@@ -305,72 +297,103 @@ class TorchTrainer:
     def unsupported(self, definition: Record) -> str | None:
         if definition["training"]["classWeights"] and not self.knows_classes:
             return NEEDS_CLASSES
-        for name, value in self.network.tensors.items():
-            if has_epsilon(definition) and not value.requires_grad:
-                return (f"it has privacy.epsilon, whose noise would spoil the buffer {name}; use group normalisation"
-                        " instead of batch normalisation, and persistent=False for constants")
+        if not has_epsilon(definition):
+            return None
+        if buffers := [name for name in self.network.tensors if name not in self.network.parameters()]:
+            return (f"it has privacy.epsilon, whose noise would spoil the buffer {buffers[0]}; use group normalisation"
+                    " instead of batch normalisation, and persistent=False for constants")
+        if any(getattr(self.loss, name, None) is not None for name in ("weight", "pos_weight")):
+            self.warn("Differential privacy clips each sample's gradient, so your loss's class weights have little or"
+                      " no effect. They work in runs without noise, with loss= or train=.")
         return None
 
     def arrange(self, tensors: list[Record]) -> str | None:
         return self.network.arrange(tensors)
 
+    def frozen_fault(self, model: Record) -> str | None:
+        return frozen_fault(self.frozen, model)
+
     def train_records(self, work: Work, sensitivity: float) -> Trained:
         """Sums the steps of all samples, each cut to length 1."""
         numbers, losses = np.zeros(len(self.network), np.int64), []
-        active = self.network.split(torch.from_numpy(work.mask))
+        active = self.network.masks(work.mask)
         randomness = Randomness(self.data, self.network.model, self.loss, self.step)
         reason = "they have no finite gradient"
         # In a secret order, in case the script has further state that one record passes to the next.
         for sample in secrets.SystemRandom().sample(range(self.samples), self.samples):
-            self.load(work.parameters)  # a network may change itself while it computes
             try:
+                self.load(work.parameters)  # a network may change itself while it computes
                 randomness.seed(work.round, b"")  # reading a sample may augment it
                 randomness.seed(work.round, content(self.data[sample]))
                 gradients, loss = self.run_steps(
                     self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
-            except Exception as e:  # a failure would show that this record is here
+            except (Exception, Refused) as e:  # a failure would show that this record is here
                 reason = f"sample {sample} fails with {e!r}"
                 continue
-            gradient = np.where(work.mask, joined(gradients), 0).astype(np.float64)
+            gradient = np.where(work.mask, self.network.joined(gradients), 0).astype(np.float64)
             length = float(np.linalg.norm(gradient))
             if np.isfinite(length):
                 numbers -= (gradient * (MARGIN * sensitivity / max(1, length))).astype(np.int64)  # towards 0
                 losses.append(float(loss))
         if left_out := self.samples - len(losses):
             print(f"{left_out} of {self.samples} samples are left out: {reason}.", flush=True)
-        return Trained(numbers.astype(np.float32), np.zeros(0, np.float32), float(np.mean(losses)) if losses else None)
+        return Trained(numbers.astype(np.float32), NO_VALUES, float(np.mean(losses)) if losses else None)
 
     def train(self, work: Work) -> Trained:
         if work.sensitivity is not None:
             return self.train_records(work, work.sensitivity)
-        trained = self.train_on((self.rounded or self.hashed) if self.hides_rare_values else self.data, work)
+        trained = self.train_on(work)
+        self.network.model.zero_grad()  # frees a model's worth of memory between rounds
         self.hashed.has_changed = False
+        self.local = self.local_buffers()
+        self.check_frozen()
+        if not np.isfinite(trained.delta).all():
+            broken = next((i for i in range(self.samples) if has_nan(self.data[i])), None)
+            if broken is not None:
+                raise Refused(
+                    f"The training diverged, and sample {broken} (counted from 0) has a missing or infinite value."
+                    " Remove or fill such values.")
         return trained
 
-    def train_on(self, data: Dataset[Any], work: Work) -> Trained:
+    def check_frozen(self) -> None:
+        """If training changes what does not travel, each partner ends with another model."""
+        for name in differing(self.frozen, self.network.digests()):
+            if not is_cache(name):
+                raise Refused(
+                    f"Your training has changed {name}, which is not sent, so the partners' models would differ."
+                    " Make it a trainable parameter or a finite float buffer from the start, also for coppice.save.",
+                    "NETWORK")
+            self.warn(f"Your training changes the non-persistent buffer {name}, so each partner has its own values.")
+
+    def train_on(self, work: Work) -> Trained:
         self.load(work.parameters)
-        network, places = self.network, np.arange(len(self.network))
-        if not work.needs_gradients and not self.step:
-            network, places = self.without_cut_units(work)
-        network.load(work.parameters[places])
-        before = network.vector()
+        network, places = self.without_cut_units(work)
+        if network is not self.network:
+            network.load(work.parameters[places])
+        data = (self.rounded or self.hashed) if self.hides_rare_values else self.data
         batches = (self.batch(samples, data) for samples in work.batches)
         if self.anonymity:
             batches = (self.anonymity.clamp(batch) for batch in batches)
-        active = network.split(torch.from_numpy(work.mask[places]))
-        summed, loss = self.run_steps(network, batches, work.learning_rate, active, work.class_weights)
-        delta, gradients = np.zeros((2, len(self.network)), np.float32)
-        delta[places], gradients[places] = network.vector() - before, joined(summed)
-        self.local = self.local_buffers()
+        summed, loss = self.run_steps(
+            network, batches, work.learning_rate, network.masks(work.mask[places]), work.class_weights,
+            work.needs_gradients)
+        delta = change = network.vector()
+        change -= work.parameters[places]
+        if network is not self.network:
+            delta = np.zeros(len(self.network), np.float32)
+            delta[places] = change
+        gradients = network.joined(summed) if work.needs_gradients else NO_VALUES
         return Trained(delta, gradients, float(loss) / len(work.batches))
 
     def without_cut_units(self, work: Work) -> tuple[Network, Places]:
         """A network without the units that the mask cuts, and the places of its parameters in the whole vector."""
+        if work.needs_gradients or self.step or work.mask.all():
+            return self.network, slice(None)
         if self.small is None or not np.array_equal(self.small[0], work.mask):
             inputs, _ = self.batch(range(min(2, self.samples)), self.data)
             found = without_cut_units(self.network.model, self.network.split(torch.from_numpy(work.mask)), inputs)
             if found is None:
-                self.small = work.mask, self.network, np.arange(len(self.network))
+                self.small = work.mask, self.network, slice(None)
             else:
                 network = Network(found.model)
                 places = [
@@ -383,39 +406,51 @@ class TorchTrainer:
     @torch.enable_grad()
     def run_steps(
             self, network: Network, batches: Iterable[Any], rate: float, active: Tensors,
-            class_weights: list[float] | None = None,
+            class_weights: list[float] | None = None, sums_gradients: bool = True,
     ) -> tuple[Tensors, torch.Tensor]:
         """Trains the active weights. Returns the summed gradients of all weights, and the summed loss."""
         active = {name: value.to(self.device) for name, value in active.items()}
-        gradients = {name: torch.zeros_like(value) for name, value in network.tensors.items()}
+        parameters = network.parameters()
+        gradients = {name: torch.zeros_like(value) for name, value in parameters.items() if sums_gradients}
         total = torch.zeros((), device=self.device)
         weights = None if class_weights is None else torch.tensor(class_weights, device=self.device)
-        network.model.train()
+        if not network.model.training:  # otherwise the script may have put a frozen part in eval mode
+            network.model.train()
         for batch in batches:
             network.model.zero_grad()
             loss = self.loss_of(network.model, batch, weights)
             loss.backward()  # type: ignore[no-untyped-call]
             total += loss.detach()
             with torch.no_grad():
-                for name, value in network.tensors.items():
+                for name, value in parameters.items():
                     if value.grad is not None:
-                        gradients[name] += value.grad
-                        value -= rate * value.grad * active[name]
+                        if sums_gradients:
+                            gradients[name] += value.grad
+                        value.sub_(value.grad * active[name] if name in active else value.grad, alpha=rate)
         return gradients, total
 
+    @property
+    def tests_locally(self) -> bool:
+        return self.test_function is not None or self.held_out is not None
+
     def test(self, parameters: Floats) -> Tested | None:
+        if self.test_function:
+            self.load(parameters)
+            with keeping_modes(self.network.model), torch.no_grad():
+                self.network.model.eval()
+                return Tested.of(self.test_function(self.network.model))
         return None if self.held_out is None else self.test_on(self.held_out, range(len(self.held_out)), parameters)
 
-    def test_own(self, parameters: Floats) -> Tested:
+    def test_own(self, parameters: Floats) -> Tested | None:
         """Tests on at most 1,000 of the training samples."""
         return self.test_on(self.data, range(0, self.samples, 1 + self.samples // 1000), parameters)
 
     def test_on(self, data: Dataset[Any], chosen: range, parameters: Floats) -> Tested:
         self.load(parameters)
-        self.network.model.eval()
         count, total = len(chosen), 0.0
         found = []
-        with torch.no_grad():
+        with keeping_modes(self.network.model), torch.no_grad():
+            self.network.model.eval()
             for start in range(0, count, 256):
                 samples = chosen[start:start + 256]
                 batch = self.batch(samples, data)

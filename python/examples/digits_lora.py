@@ -34,14 +34,23 @@ def digits(part, own):
         return torch.tensor(rows), torch.tensor(np.frombuffer(labels.read(), np.uint8, offset=8)[own]).long()
 
 
+def train(model, data):
+    """One epoch. The operator pretrains with it, and each partner runs it once per round."""
+    optimiser = torch.optim.AdamW(model.parameters(), 0.002)
+    losses = []
+    for rows, labels in DataLoader(data, batch_size=50, shuffle=True):
+        optimiser.zero_grad()
+        loss = nn.functional.cross_entropy(model(rows), labels)
+        loss.backward()
+        optimiser.step()
+        losses.append(loss.item())
+    return np.mean(losses)
+
+
 layer = nn.TransformerEncoderLayer(32, nhead=2, dim_feedforward=64, dropout=0, batch_first=True)
 model = nn.Sequential(nn.Linear(28, 32), nn.TransformerEncoder(layer, 2), nn.Flatten(), nn.Linear(28 * 32, 10))
 if sys.argv[1] == "save":
-    optimiser = torch.optim.Adam(model.parameters(), 0.002)
-    for rows, labels in DataLoader(TensorDataset(*digits("t10k", slice(None))), batch_size=20, shuffle=True):
-        optimiser.zero_grad()
-        nn.functional.cross_entropy(model(rows), labels).backward()
-        optimiser.step()
+    train(model, TensorDataset(*digits("t10k", slice(None))))
     torch.save(model.state_dict(), "base.pt")
 model.load_state_dict(torch.load("base.pt"))
 model.requires_grad_(False)
@@ -52,4 +61,4 @@ if sys.argv[1] == "save":
     coppice.save(model, sys.argv[2])
 else:
     rows, labels = digits("train", slice(int(sys.argv[2]) - 1, None, 3))
-    coppice.join(sys.argv[1], model=model, data=TensorDataset(rows.flip(2), labels), loss=nn.functional.cross_entropy)
+    coppice.join(sys.argv[1], model=model, data=TensorDataset(rows.flip(2), labels), train=train)

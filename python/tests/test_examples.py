@@ -10,14 +10,15 @@ import pytest
 import torch
 
 import coppice
+from coppice.own_loop import LoopTrainer
 from coppice.trainer import Work
 from coppice.training import TorchTrainer
 
 
 def alone(losses: list[float], rate: float) -> Callable[..., None]:
     """Stands for coppice.join: runs the local part of some rounds."""
-    def train(invitation: str, *, model: torch.nn.Module, data: Any, loss: Any) -> None:
-        trainer = TorchTrainer(model, data, loss, "cpu", None)
+    def join(invitation: str, *, model: torch.nn.Module, data: Any, loss: Any = None, train: Any = None) -> None:
+        trainer = LoopTrainer(model, data, train, None, None) if train else TorchTrainer(model, data, loss, None, None)
         parameters = trainer.network.vector()
         for number in range(3):
             batches = np.random.default_rng(number).integers(trainer.samples, size=(20, 50)).tolist()
@@ -25,7 +26,7 @@ def alone(losses: list[float], rate: float) -> Callable[..., None]:
             parameters = parameters + trained.delta
             losses.append(trained.loss or 0)
         trainer.finish(parameters)
-    return train
+    return join
 
 
 @pytest.mark.parametrize(("name", "rate"), [

@@ -10,8 +10,9 @@ from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.utils.data import DataLoader, TensorDataset
 
 import coppice
+from coppice.network import Network
 from coppice.trainer import Judged, Work
-from coppice.training import Loss, Network, Step, TorchTrainer
+from coppice.training import Loss, Step, TorchTrainer
 
 cross_entropy = torch.nn.functional.cross_entropy
 
@@ -111,7 +112,7 @@ def test_mistakes_show_before_the_first_round() -> None:
 
     with pytest.raises(ValueError, match=r"inputs of \[2, 5\] and targets of \[2\]: mat1 and mat2 shapes"):
         start(TensorDataset(torch.zeros(9, 5), torch.zeros(9)))
-    with pytest.raises(ValueError, match="do not fit into one batch: stack expects each tensor to be equal size"):
+    with pytest.raises(coppice.Refused, match="do not fit into one batch: stack expects each tensor to be equal size"):
         start(samples().tensors)
     for mistake, wrong in {
         r"one number, the mean over a batch, but it has shape \[2\]": lambda: start(
@@ -141,7 +142,8 @@ def test_buffers_are_neither_pruned_nor_lost(tmp_path: Path) -> None:
     model.register_buffer("causal", torch.full((2, 2), -torch.inf))  # no run could have it
     coppice.save(torch.compile(model), tmp_path / "net.npz")  # type: ignore[arg-type]
     saved = np.load(tmp_path / "net.npz")
-    assert {name: saved[name].shape for name in saved} == {"weight": (2, 2), "positions": (4,)}  # rows can be pruned
+    assert {name: saved[name].shape for name in saved} == {
+        "weight": (2, 2), "positions": (4,), "frozen:causal": (32,)}  # rows can be pruned
     network = Network(model)
     definition = [
         {"layer": "weight", "role": "WEIGHT", "shape": [2, 2]}, {"layer": "positions", "role": "WEIGHT", "shape": [4]}]

@@ -72,6 +72,7 @@ class PythonPartnersTest {
   private static final Path SCRIPTS = Path.of("src/test/resources/python").toAbsolutePath();
   private static final Path TUMOURS = Repository.file("python/examples/tumours.py");
   private static final Path COUNTING = SCRIPTS.resolve("counting.py");
+  private static final Path LOOPING = SCRIPTS.resolve("looping.py");
   private static final Path DIGITS = SCRIPTS.resolve("digits.py");
   private static final Path DIGITS_NETWORK = SCRIPTS.resolve("digits.onnx");
 
@@ -121,7 +122,6 @@ class PythonPartnersTest {
             "tumours",
             "operator/tumours.npz",
             "rounds=5",
-            "encoding.bits=8",
             "pruning.policy=prunefl",
             "pruning.reconfigure-every=2");
     Process evaluator = evaluate();
@@ -179,6 +179,46 @@ class PythonPartnersTest {
         .isBetween(means.length * 30L / 100, means.length * 75L / 100);
     assertThat(output("clinic-1")).contains("at most 80 % of the time");
     assertThat(directory.resolve("clinic-1/clinic-1/budget.txt")).content().contains("noisy ");
+  }
+
+  @Test
+  @Tag("platform")
+  void ownLoopsNeedConsentAndResumeAfterAKill() throws Exception {
+    for (String seed : List.of("1", "2")) {
+      assertThat(start("operator", LOOPING, Map.of(), "save", seed).waitFor()).isZero();
+    }
+    for (String name : List.of("a", "b")) {
+      start(name, LOOPING, Map.of("ANSWERS", ANSWERS + "y\ny\n"), invitation(name));
+    }
+    assertThat(start("c", LOOPING, Map.of("ANSWERS", ANSWERS + "n\n"), invitation("c")).waitFor())
+        .isOne();
+    scripts.removeLast();
+    Process victim = start("c", LOOPING, Map.of("ANSWERS", "y\ny\n", "HANGS", ""), invitation("c"));
+
+    TrainingPlan other = define("other-base", "operator/2.npz", "rounds=1");
+    awaitAbsence(other, "a-agent", AbsenceReason.NETWORK);
+    cluster.await("a knows why", () -> output("a").contains("frozen tensor 1.weight differs"));
+    cluster.kafka().command(other.id(), RunAction.FINISH, "", "");
+
+    TrainingPlan run =
+        define(
+            "looping",
+            "operator/1.npz",
+            "rounds=5",
+            "pruning.policy=prunefl",
+            "pruning.reconfigure-every=2");
+    cluster.await("c is inside its loop", () -> output("c").contains("hangs"));
+    kill(victim);
+    cluster.await("its child ends", () -> output("c").contains("start the script again"));
+    start("c", LOOPING, Map.of("ANSWERS", ""), invitation("c"));
+    RunLog log = finish(run);
+    assertThat(log.masks().getLast().getDensity()).isLessThan(1);
+    assertThat(metrics(log, RoundEvaluated.class)).isEmpty();
+    assertThat(output("c"))
+        .containsOnlyOnce("batch normalisation: queue.")
+        .contains("Your test of the final model: right")
+        .doesNotContain("Warning");
+    assertThat(output("c").split("You lose these protections", -1)).hasSize(3);
   }
 
   private void kill(Process script) throws InterruptedException {
@@ -410,6 +450,14 @@ class PythonPartnersTest {
     }
     assertThat(output("script").lines().filter(line -> line.startsWith("used ")))
         .containsExactly("used 60 of 60", "used 60 of 60", "used 60 of 61", "used 110 of 110");
+  }
+
+  @Test
+  @Tag("platform")
+  void anOwnerWhoRequiresNoiseCannotUseAnOwnLoop() throws Exception {
+    new PartnerHome("a", Files.createDirectories(directory.resolve("a/a"))).rememberNoise(true);
+    assertThat(start("a", LOOPING, Map.of(), invitation("a")).waitFor(Await.LIMIT)).isTrue();
+    assertThat(output("a")).contains("You require differential privacy", "pass loss=");
   }
 
   private PartnerNode.Builder nd4jPartner(String name, int seed) throws IOException {
