@@ -59,7 +59,8 @@ public final class RunMemory {
     if (hasGrown) {
       java.gc();
     }
-    long next = hasGrown ? java.totalMemory() : bytes;
+    // The mark sinks slowly. Otherwise each round would climb to its peak in many collections.
+    long next = hasGrown ? Math.max(java.totalMemory(), bytes - bytes / 20) : bytes;
     CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS).execute(() -> keepHeapNear(next));
   }
 

@@ -240,6 +240,7 @@ class LauncherTest {
     String large = "@" + clone + "/cli/console/jvm/workstation.args";
 
     assertThat(run(coppice + "join").output.lines()).contains(small).doesNotContain(large);
+    assertThat(run(coppice + "python").output.lines()).contains(small).doesNotContain(large);
     assertThat(run(coppice + "demo").output.lines()).contains(large).doesNotContain(small);
   }
 

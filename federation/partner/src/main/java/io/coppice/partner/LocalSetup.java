@@ -35,7 +35,7 @@ record LocalSetup(
         home,
         owner,
         new ConsentPolicy(home, allowsOpenRuns, owner),
-        trainer.isEmpty() && ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1),
+        ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1),
         trainer.map(custom -> new TrainerWorkload(custom, home, owner)),
         Optional.empty(),
         Optional.empty());
