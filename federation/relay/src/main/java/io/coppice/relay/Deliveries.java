@@ -10,8 +10,10 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -47,7 +49,10 @@ record Deliveries(Reads reads, Partner partner, Request request) {
       waits = fetched.entries().isEmpty() && !fetched.next().equals(from) && !isEarly;
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(request.connection().isCrowded() ? shortened(fetched) : fetched, out);
+    Wire.write(
+        request.connection().isCrowded() ? shortened(fetched) : fetched,
+        reads.cache()::digest,
+        out);
     request.expect(out.size());
     return out.toByteArray();
   }
@@ -68,7 +73,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
     }
     Deque<Map<Place, Long>> wanted = new ArrayDeque<>(Stream.of(words).map(Wire::offsets).toList());
     int skip = (int) Request.number(request.value("skip"), Topic.MAX_RECORD_BYTES);
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    List<ByteBuffer> out = new ArrayList<>();
     for (int read = 0; read < MAX_READS && !wanted.isEmpty(); read++) {
       int before = wanted.size();
       boolean isWhole = copy(wanted, read == 0 ? skip : 0, out);
@@ -76,18 +81,26 @@ record Deliveries(Reads reads, Partner partner, Request request) {
         break;
       }
     }
-    return out.toByteArray();
+    ByteBuffer answer = ByteBuffer.allocate(size(out));
+    out.forEach(answer::put);
+    return answer.array();
+  }
+
+  private static int size(List<ByteBuffer> pieces) {
+    return pieces.stream().mapToInt(ByteBuffer::remaining).sum();
   }
 
   /** Takes the first wanted values, as far as one read finds them. Returns false if one was cut. */
-  private boolean copy(Deque<Map<Place, Long>> wanted, int skip, ByteArrayOutputStream out)
+  private boolean copy(Deque<Map<Place, Long>> wanted, int skip, List<ByteBuffer> out)
       throws InterruptedException {
-    for (Entry entry : fetch(wanted.getFirst(), Duration.ZERO).entries()) {
+    List<Entry> cached = cached(wanted);
+    for (Entry entry :
+        cached.isEmpty() ? fetch(wanted.getFirst(), Duration.ZERO).entries() : cached) {
       if (Map.of(Place.of(entry), entry.offset()).equals(wanted.peek()) && skip < entry.bytes()) {
         long most = request.connection().isCrowded() ? CROWDED_BYTES : LogTail.ANSWER_BYTES;
-        int length = Math.clamp(most - out.size(), 0, entry.bytes() - skip);
+        int length = Math.clamp(most - size(out), 0, entry.bytes() - skip);
         request.expect(length);
-        out.write(entry.value(), skip, length);
+        out.add(ByteBuffer.wrap(entry.value(), skip, length));
         if (skip + length < entry.bytes()) {
           return false;
         }
@@ -96,6 +109,16 @@ record Deliveries(Reads reads, Partner partner, Request request) {
       }
     }
     return true;
+  }
+
+  /** The wanted records, up to the first that is not in the cache. */
+  private List<Entry> cached(Deque<Map<Place, Long>> wanted) {
+    return wanted.stream()
+        .flatMap(offsets -> offsets.entrySet().stream())
+        .map(at -> reads.cache().find(at.getKey(), at.getValue()))
+        .takeWhile(Optional::isPresent)
+        .map(Optional::get)
+        .toList();
   }
 
   /** Reads the records of the request's run, and charges for all. */

@@ -42,11 +42,20 @@ final class Reads implements AutoCloseable {
 
   private static final Fetched NOTHING = new Fetched(List.of(), Map.of(), 0);
 
+  /** Enough for 15 partners that each download the values of one index. */
+  private static final int CACHE_BYTES =
+      (int) Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 16);
+
+  private final ReadCache cache = new ReadCache(CACHE_BYTES);
   private final Transport kafka;
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
   private final BlockingQueue<Optional<RecordSource>> readers =
       new ArrayBlockingQueue<>(READERS, true);
   private final Map<String, Lock> turns = new ConcurrentHashMap<>();
+
+  /** Each partner's last reader, which has probably read ahead what the partner asks for next. */
+  private final Map<String, RecordSource> lastReaders = new ConcurrentHashMap<>();
+
   private final LogTail tail;
   private final RestartingWorker<RestartingWorker.Work> follower;
 
@@ -59,7 +68,7 @@ final class Reads implements AutoCloseable {
     for (int r = 0; r < READERS; r++) {
       readers.add(Optional.empty());
     }
-    this.tail = borrow(LogTail::atEnd);
+    this.tail = borrow("", LogTail::atEnd);
     tail.next().keySet().forEach(place -> partitions.merge(place.topic(), 1, Integer::sum));
     // Follows the log from where the last attempt has stopped.
     Supplier<RestartingWorker.Work> attempts =
@@ -83,6 +92,10 @@ final class Reads implements AutoCloseable {
 
   LogTail tail() {
     return tail;
+  }
+
+  ReadCache cache() {
+    return cache;
   }
 
   Optional<String> fault() {
@@ -119,6 +132,7 @@ final class Reads implements AutoCloseable {
       return new Fetched(List.of(), from, 0); // the tail has moved meanwhile
     }
     Fetched fetched = borrow(partner, reader -> fetchWhatIsThere(reader, old));
+    fetched.entries().forEach(cache::add);
     Map<Place, Long> held = new HashMap<>(from);
     held.keySet().removeAll(old.keySet());
     Duration wait =
@@ -138,19 +152,21 @@ final class Reads implements AutoCloseable {
     Lock turn = turns.computeIfAbsent(partner.name(), _ -> new ReentrantLock(true));
     turn.lock();
     try {
-      return borrow(action);
+      return borrow(partner.name(), action);
     } finally {
       turn.unlock();
     }
   }
 
-  private <V> V borrow(Function<RecordSource, V> action) {
+  private <V> V borrow(String user, Function<RecordSource, V> action) {
     Optional<RecordSource> lent = Optional.empty();
     try {
-      lent = readers.take();
+      Optional<RecordSource> last = Optional.ofNullable(lastReaders.get(user));
+      lent = last.isPresent() && readers.remove(last) ? last : readers.take();
       if (lent.isEmpty()) {
         lent = Optional.of(kafka.source());
       }
+      lastReaders.put(user, lent.get());
       V result = action.apply(lent.get());
       readers.add(lent);
       return result;

@@ -79,7 +79,9 @@ import java.util.stream.IntStream;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaBuilder;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.admin.TransactionState;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.SerializationException;
 import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.AfterAll;
@@ -304,6 +306,31 @@ class RelayServerTest {
     relay = start();
     assertThat(Commits.send(log.cluster(), "some-id", record, true)).isEqualTo(first);
     assertThat(roundsOf(kafka, "repeater")).containsExactly(1);
+  }
+
+  @Test
+  void listedValueIsNotReadAgainAndGoesOnlyToPartners() throws Exception {
+    Place place = new Place(Topic.IMPORTANCE, 1);
+    String value = "v".repeat(5000);
+    append(place, "old-run", value.getBytes(UTF_8));
+    relay.close();
+    relay = start(); // its tail begins after the record
+    String login = login(join("cached"));
+    String index = request("GET /v1/index?from=importance-1@0&wait=0", "", login);
+    String values = "GET /v1/values?at=importance-1@0&skip=0";
+    for (int tries = 0; !ask(index).contains("old-run"); tries++) {
+      assertThat(tries).isLessThan(60); // a slow read gives an empty index
+    }
+    try (Admin admin = Admin.create(kafka.cluster().kafka())) {
+      var partition = new TopicPartition(kafka.cluster().name(place.topic()), place.partition());
+      admin.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(1))).all().get();
+    }
+
+    assertThat(ask(request(values, "", login))).isEqualTo("200 " + value);
+    assertThat(ask(index)).startsWith("200").doesNotContain("old-run");
+    assertThat(ask(request(values, ""))).endsWith("Log in first.");
+    coalition.partners().withdraw("cached");
+    assertThat(ask(request(values, "", login))).endsWith("Log in first.");
   }
 
   @Test

@@ -24,6 +24,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** How records and offsets travel between a relay and its clients. */
@@ -129,8 +130,11 @@ public final class Wire {
   /**
    * Writes an index of records. Large values are replaced by their digests, because the client may
    * have cached them.
+   *
+   * @param digests {@link #digest}, or a cache of it
    */
-  public static void write(Fetched fetched, OutputStream to) throws IOException {
+  public static void write(Fetched fetched, Function<Entry, byte[]> digests, OutputStream to)
+      throws IOException {
     DataOutputStream out = new DataOutputStream(to);
     Map<Place, Integer> numbers = new HashMap<>();
     fetched.next().keySet().forEach(place -> numbers.put(place, numbers.size()));
@@ -145,12 +149,17 @@ public final class Wire {
       if (entry.bytes() > MAX_INLINE_BYTES) {
         out.writeInt(NAMED);
         out.writeInt(entry.bytes());
-        out.write(ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())).array());
+        out.write(digests.apply(entry));
       } else {
         writeBytes(out, entry.value());
       }
     }
     out.flush();
+  }
+
+  /** The SHA-256 by which an index names a record's value. */
+  public static byte[] digest(Entry entry) {
+    return ContentDigest.ofBytes(ByteBuffer.wrap(entry.value())).array();
   }
 
   /**

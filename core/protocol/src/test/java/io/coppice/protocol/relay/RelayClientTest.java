@@ -41,7 +41,7 @@ class RelayClientTest {
           exchange -> {
             exchange.sendResponseHeaders(200, 0);
             if (route.equals("index")) {
-              Wire.write(sent, exchange.getResponseBody());
+              Wire.write(sent, Wire::digest, exchange.getResponseBody());
             }
             exchange.close();
           });

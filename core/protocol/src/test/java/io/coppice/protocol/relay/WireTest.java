@@ -34,7 +34,7 @@ class WireTest {
             Map.of(ROUNDS, 18L, MASKS, 9L),
             3);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    Wire.write(sent, out);
+    Wire.write(sent, Wire::digest, out);
     Fetched read = Wire.index(out.toByteArray(), true, Map.of()).fetched();
     assertThat(read).usingRecursiveComparison().isEqualTo(sent);
   }
