@@ -35,6 +35,11 @@ public record ClusterConfig(
    */
   private static final int FETCH_BYTES = 4 << 20;
 
+  /**
+   * Lets the system size a socket's buffer. With Kafka's sizes, one fetch takes dozens of reads.
+   */
+  private static final int SYSTEM_BUFFER = -1;
+
   private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
   private static final String FETCH_WAIT = "fetch.max.wait.ms";
@@ -132,6 +137,7 @@ public record ClusterConfig(
     settings.putIfAbsent("max.partition.fetch.bytes", FETCH_BYTES);
     settings.putIfAbsent("fetch.max.bytes", FETCH_BYTES);
     settings.putIfAbsent(FETCH_WAIT, 100);
+    settings.putIfAbsent("receive.buffer.bytes", SYSTEM_BUFFER);
     return settings;
   }
 
@@ -147,6 +153,7 @@ public record ClusterConfig(
     settings.put("enable.idempotence", true);
     settings.put("acks", "all");
     settings.putIfAbsent("max.request.size", Topic.MAX_RECORD_BYTES);
+    settings.putIfAbsent("send.buffer.bytes", SYSTEM_BUFFER);
     settings.putIfAbsent("batch.size", BATCH_BYTES);
     settings.putIfAbsent("linger.ms", 1000); // a commit sends what is left: fewer requests
     return settings;
