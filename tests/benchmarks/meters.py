@@ -30,6 +30,22 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+def cpu_seconds(pid):
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def peak_rss(pid):
+    peak = re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())
+    if not peak:
+        raise ProcessLookupError(f"Process {pid} has ended.")
+    return int(peak[1]) * 1024 / 1e6
+
+
+def disk_megabytes(directory):
+    return int(subprocess.run(["du", "-sB1", directory], capture_output=True).stdout.split()[0]) / 1e6
+
+
 class Program(contextlib.AbstractContextManager):
     """A command with all processes that it starts: when it prints what, and its peak memory."""
 
@@ -74,13 +90,11 @@ class Program(contextlib.AbstractContextManager):
 
     def cpu_seconds(self):
         """Of the first process. It stays readable after its end, until 'finish'."""
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds(self.process.pid)
 
     def peak_rss(self):
         """Of the first process, in MB. Unlike 'megabytes', it counts shared pages in full, and misses no peak."""
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024 / 1e6
+        return peak_rss(self.process.pid)
 
     def printed(self, pattern):
         """Seconds from the start, and the match, for each line that matches."""
@@ -149,23 +163,30 @@ class Wire(contextlib.AbstractContextManager):
         self.listener.close()
 
 
-class ThinLink(Wire):
-    """An HTTP proxy for one partner. All its connections share the same speed in each direction."""
+class Proxy(Wire):
+    """A wire that clients use as their HTTP proxy."""
 
-    SLICE_SECONDS = 0.02
-
-    def __init__(self, server_port, bits_per_second):
+    def __init__(self, server_port):
         super().__init__()
         self.server_port = server_port
-        self.bytes_per_second = bits_per_second / 8
-        self.busy_until = {True: 0, False: 0}
-        self.lock = threading.Lock()
 
     def greet(self, client):
         with client.makefile("rb") as request:
             while request.readline().strip():
                 pass
         client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+
+
+class ThinLink(Proxy):
+    """An HTTP proxy for one partner. All its connections share the same speed in each direction."""
+
+    SLICE_SECONDS = 0.02
+
+    def __init__(self, server_port, bits_per_second):
+        super().__init__(server_port)
+        self.bytes_per_second = bits_per_second / 8
+        self.busy_until = {True: 0, False: 0}
+        self.lock = threading.Lock()
 
     def receive(self, source, is_up):
         data = source.recv(int(self.bytes_per_second * self.SLICE_SECONDS))
