@@ -1,6 +1,8 @@
 package io.coppice.schemas;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -95,8 +97,8 @@ public final class ContentDigest {
    *
    * @param name separates this kind of digest from all others
    * @param values null, Boolean, Integer, Long, Double, Instant, String, ByteBuffer, enums, Avro
-   *     records, or collections of these
-   * @throws IllegalArgumentException for any other type, such as an array
+   *     records, or collections of these. A float array counts as its little-endian bytes
+   * @throws IllegalArgumentException for any other type
    */
   public static ByteBuffer ofValues(String name, Object... values) {
     ContentDigest digest = new ContentDigest(name);
@@ -159,6 +161,7 @@ public final class ContentDigest {
         integer(bytes.remaining());
         sha256.update(bytes.duplicate());
       }
+      case float[] floats -> floats(floats);
       case Collection<?> list -> {
         integer(list.size());
         list.forEach(this::value);
@@ -167,6 +170,18 @@ public final class ContentDigest {
       default -> throw new IllegalArgumentException("no digest of a " + value.getClass());
     }
     return this;
+  }
+
+  /** Hashes in blocks, because a copy of a whole model would take too much memory. */
+  private void floats(float[] values) {
+    integer((long) values.length * Float.BYTES);
+    byte[] bytes = new byte[1 << 16];
+    FloatBuffer block = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer();
+    for (int from = 0; from < values.length; from += block.capacity()) {
+      int count = Math.min(block.capacity(), values.length - from);
+      block.put(0, values, from, count);
+      sha256.update(bytes, 0, count * Float.BYTES);
+    }
   }
 
   private ContentDigest integer(long value) {

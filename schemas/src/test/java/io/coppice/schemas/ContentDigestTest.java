@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.testing.RandomRecords;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,6 +22,20 @@ import org.apache.avro.specific.SpecificRecord;
 
 /** A content digest covers its whole record: it changes with every field, at any depth. */
 class ContentDigestTest {
+
+  @Example
+  void floatsCountAsTheirLittleEndianBytes() {
+    for (int length : new int[] {0, 3, 16_384, 40_001}) {
+      float[] values = new float[length];
+      ByteBuffer bytes = ByteBuffer.allocate(4 * length).order(ByteOrder.LITTLE_ENDIAN);
+      for (int i = 0; i < length; i++) {
+        values[i] = 0.1f * i - 7;
+        bytes.putFloat(4 * i, values[i]);
+      }
+      assertThat(ContentDigest.ofValues("Model", 1, values))
+          .isEqualTo(ContentDigest.ofValues("Model", 1, bytes));
+    }
+  }
 
   @Property(tries = 50)
   void coversASubmissionExceptItsSignature(@ForAll long seed) {

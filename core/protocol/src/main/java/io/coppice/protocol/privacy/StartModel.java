@@ -1,6 +1,5 @@
 package io.coppice.protocol.privacy;
 
-import io.coppice.common.encoding.Encoding;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.MaskPublished;
 import java.nio.ByteBuffer;
@@ -18,7 +17,6 @@ public final class StartModel {
    *     agent begins with a checkpoint, all of the checkpoint's values
    */
   public static ByteBuffer digest(MaskPublished mask, float[] parameters) {
-    return ContentDigest.ofValues(
-        "StartModel", mask.getDigest(), Encoding.FLOAT32.encode(parameters, 0, parameters.length));
+    return ContentDigest.ofValues("StartModel", mask.getDigest(), parameters);
   }
 }
