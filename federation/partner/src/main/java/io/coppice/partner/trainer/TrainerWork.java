@@ -128,8 +128,9 @@ final class TrainerWork {
 
   private Optional<float[]> upload(RunModel model, float[] gradients) {
     float[] sum = importance == null ? new float[gradients.length] : importance;
+    int samples = run.samplesPerRound();
     for (int i = 0; i < sum.length; i++) {
-      sum[i] += gradients[i] * gradients[i] * run.samplesPerRound();
+      sum[i] += gradients[i] * gradients[i] * samples;
     }
     if (!run.uploadsIn(model.nextRound())) {
       importance = sum;
