@@ -1,11 +1,10 @@
 package io.coppice.agent;
 
-import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.RefusedException;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.AbsenceReason;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -64,26 +63,9 @@ public final class RunMemory {
     CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS).execute(() -> keepHeapNear(next));
   }
 
-  /**
-   * Estimates the heap that an agent needs for a run at its peak, in MiB, while the network is
-   * dense. The samples are not included. docs/operations.md has the rule.
-   */
+  /** The heap that an agent reserves for a run, in MiB. */
   public static long megabytes(TrainingPlan run) {
-    long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
-    // Exact sums process one sample at a time, but may have more values than the model.
-    long batch =
-        run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
-    long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;
-    long further = Math.max(0, run.mostValues() - run.layout().size());
-    long bytes = 4 * MB + 16 * batch * activations + further * perParameter;
-    for (ParameterTensor tensor : run.layout().tensors()) {
-      List<Integer> shape = tensor.shape();
-      bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));
-      if (shape.size() == 2) { // importance keeps the inputs and gradients of a whole round
-        bytes += run.samplesPerRound() * (4L * shape.getLast() + 12L * shape.getFirst());
-      }
-    }
-    return Math.ceilDiv(bytes, MB);
+    return Math.ceilDiv(RunCosts.agentHeap(run), MB);
   }
 
   /**

@@ -69,9 +69,18 @@ public class BrokerOptions {
 
   /** The faults of {@code coppice host}, if the client properties are those of its directory. */
   public final List<Diagnostic> hostFaults() {
-    return clientConfigFile()
-        .map(file -> new HostReport(file.toAbsolutePath().getParent()).read())
-        .orElse(List.of());
+    return hostReport().map(HostReport::read).orElse(List.of());
+  }
+
+  /** The capacity of {@code coppice host}; empty if the cluster may be another one. */
+  public final Optional<HostReport.Capacity> hostCapacity() {
+    return hostReport()
+        .filter(_ -> value(bootstrap, "COPPICE_BOOTSTRAP").isEmpty())
+        .flatMap(HostReport::capacity);
+  }
+
+  private Optional<HostReport> hostReport() {
+    return clientConfigFile().map(file -> new HostReport(file.toAbsolutePath().getParent()));
   }
 
   /** Where 'coppice host' runs, its cluster is the usual one. */

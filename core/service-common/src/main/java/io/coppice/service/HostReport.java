@@ -13,12 +13,15 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file in which {@code coppice host} lists its faults for the operator's other commands. The
- * log cannot carry them, because the broker may be what has failed.
+ * The file in which {@code coppice host} lists its faults and its capacity for the operator's other
+ * commands. The log cannot carry them, because the broker may be what has failed.
  *
  * @param directory of the coalition
  */
@@ -32,12 +35,25 @@ public record HostReport(Path directory) {
 
   private static final Duration MAX_SILENCE = Duration.ofSeconds(30);
 
-  /** Replaces the listed faults. Call it every few seconds, because silence counts as a fault. */
-  public void write(List<Diagnostic> faults) {
+  /** The capacity's line has no space, so it is never read as a fault. */
+  private static final Pattern CAPACITY =
+      Pattern.compile("heap=(\\d{1,18})(?:,disk=(\\d{1,18}))?\n");
+
+  /**
+   * What the host has for runs, in bytes.
+   *
+   * @param freeDisk empty if the log is on an external cluster
+   */
+  public record Capacity(long heap, Optional<Long> freeDisk) {}
+
+  /** Replaces the report. Call it every few seconds, because silence counts as a fault. */
+  public void write(Capacity capacity, List<Diagnostic> faults) {
+    String head =
+        "heap=" + capacity.heap + capacity.freeDisk.map(free -> ",disk=" + free).orElse("") + "\n";
     String lines =
         faults.stream()
             .map(fault -> fault.code() + " " + fault.text().replace('\n', ' '))
-            .collect(Collectors.joining("\n"));
+            .collect(Collectors.joining("\n", head, ""));
     byte[] padded = Arrays.copyOf((lines + "\n".repeat(BYTES)).getBytes(UTF_8), BYTES);
     try {
       Files.write(file(), padded, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
@@ -70,6 +86,22 @@ public record HostReport(Path directory) {
               written.truncatedTo(ChronoUnit.SECONDS)));
     }
     return faults;
+  }
+
+  /** Empty unless the host is running, because it may come back with more memory or disk. */
+  public Optional<Capacity> capacity() {
+    try {
+      Matcher line = CAPACITY.matcher(new String(Files.readAllBytes(file()), UTF_8));
+      if (!line.lookingAt() || read().stream().anyMatch(fault -> fault.code().equals(STOPPED))) {
+        return Optional.empty();
+      }
+      return Optional.of(
+          new Capacity(
+              Long.parseLong(line.group(1)),
+              Optional.ofNullable(line.group(2)).map(Long::valueOf)));
+    } catch (IOException _) {
+      return Optional.empty();
+    }
   }
 
   /** Removes the file, because the host ends on request. */

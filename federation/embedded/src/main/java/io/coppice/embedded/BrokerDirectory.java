@@ -146,9 +146,13 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
     }
   }
 
+  long freeDisk() {
+    return path.toFile().getUsableSpace();
+  }
+
   /** Why the disk is too full to write the log, in one sentence; empty if it is not. */
   Optional<String> diskFault() {
-    long free = path.toFile().getUsableSpace();
+    long free = freeDisk();
     return unless(
         free >= MIN_FREE_BYTES || Files.notExists(path), // a lost directory also reports 0
         "The disk of %s is full: %d MB are free, and the log needs at least %d; free some"

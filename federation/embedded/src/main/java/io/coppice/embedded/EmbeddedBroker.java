@@ -174,6 +174,10 @@ public final class EmbeddedBroker implements AutoCloseable {
     return directory.diskFault();
   }
 
+  long freeDisk() {
+    return directory.freeDisk();
+  }
+
   /** Shuts the broker down and releases its directory. */
   @Override
   public void close() {

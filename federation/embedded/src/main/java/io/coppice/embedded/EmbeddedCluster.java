@@ -165,6 +165,11 @@ public final class EmbeddedCluster implements AutoCloseable {
     return broker.hasFailed();
   }
 
+  /** The free bytes on the log's disk. */
+  public long freeDisk() {
+    return broker.freeDisk();
+  }
+
   /** Why the log cannot grow, in one sentence; empty if it can. */
   public Optional<String> diskFault() {
     return broker.diskFault();

@@ -161,6 +161,7 @@ public final class Host implements AutoCloseable {
     Optional<String> failure = services.failure();
     if (failure.isPresent()) {
       report.write(
+          services.capacity(),
           List.of(
               Diagnostic.warning(
                   HostReport.STOPPED,
@@ -173,7 +174,7 @@ public final class Host implements AutoCloseable {
       faults.add(
           Diagnostic.warning("relay-stuck", "The relay cannot serve all partners. %s", fault));
     }
-    report.write(faults);
+    report.write(services.capacity(), faults);
     Instant now = Instant.now();
     recentFaults.values().removeIf(seen -> seen.plus(FAULT_MEMORY).isBefore(now));
     return faults.stream().filter(fault -> recentFaults.put(fault, now) == null).toList();

@@ -12,6 +12,7 @@ import io.coppice.pruning.service.PruningService;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.Health;
+import io.coppice.service.HostReport;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.File;
 import java.nio.file.Path;
@@ -113,6 +114,11 @@ public final class HostServices implements AutoCloseable {
 
   boolean hasBrokerFailed() {
     return cluster.filter(EmbeddedCluster::hasFailed).isPresent();
+  }
+
+  HostReport.Capacity capacity() {
+    return new HostReport.Capacity(
+        Runtime.getRuntime().maxMemory(), cluster.map(EmbeddedCluster::freeDisk));
   }
 
   /** The faults that may pass without a restart: a nearly full disk, and services that retry. */

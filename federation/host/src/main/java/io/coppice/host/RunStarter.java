@@ -98,6 +98,9 @@ public final class RunStarter {
 
   private Predicate<String> accepts = _ -> false;
 
+  /** False after a withdrawal, whose run has already been ended and must get its successor. */
+  private boolean checksCosts;
+
   /**
    * @param sizing of topics that do not exist yet
    * @param details is told which settings were chosen, and why
@@ -129,6 +132,7 @@ public final class RunStarter {
   public Optional<TrainingPlan> start(Overrides given, Predicate<String> accepts)
       throws IOException, InterruptedException {
     this.accepts = accepts;
+    this.checksCosts = true;
     given.check();
     if (options.from().isPresent() && options.schema().isPresent()) {
       throw UserError.badInput("A series keeps its first schema: leave out --schema or --from.");
@@ -173,6 +177,9 @@ public final class RunStarter {
     if (plan.statistics().isPresent() && options.dryRun()) {
       out.println("A real start derives the preprocessing from histograms of all agents.");
     } else if (plan.statistics().isPresent()) {
+      if (!options.ifAbsent() || !exists(given)) {
+        checkCosts(plan.named(id)); // before the statistics spend any privacy budget
+      }
       TableHistograms.Result found = ask(plan.statistics().get(), id);
       if (schema.isPresent() && RunDefinition.hasDifferentialPrivacy(plan.definition())) {
         checkSchema(found.contradictions(), id);
@@ -299,6 +306,7 @@ public final class RunStarter {
       List<TrainingPlan> earlier)
       throws IOException, InterruptedException {
     if (options.dryRun()) {
+      checkCosts(run);
       out.println("The definition is valid.");
       describe(run, earlier);
       return Optional.empty();
@@ -312,6 +320,7 @@ public final class RunStarter {
       out.printf("Run %s already exists with this definition.%n", run.getRunId());
       return existing;
     }
+    checkCosts(run);
     if (coalition.isPresent() && data.isPresent() && ImportedNetwork.hasLayers(run)) {
       coalition.get().testOn(run.getRunId(), data.get());
       details.printf(
@@ -417,6 +426,12 @@ public final class RunStarter {
     }
   }
 
+  private void checkCosts(TrainingRun run) {
+    if (checksCosts) {
+      new CostForecast(TrainingPlan.of(run, 0), cluster.hostCapacity()).check();
+    }
+  }
+
   /** Some clusters allow only small records. */
   private static void checkFits(TrainingPlan run, Sizing topics) {
     if (run.largestRecord() > topics.recordBytes()) {
@@ -450,6 +465,7 @@ public final class RunStarter {
     } else if (read.isPrivate()) {
       tellOfNoNoise(read);
     }
+    new CostForecast(read, cluster.hostCapacity()).diagnostics().forEach(out::println);
     SettingsText.description(run)
         .forEach((label, text) -> details.printf("  %-12s%s%n", label, text));
   }

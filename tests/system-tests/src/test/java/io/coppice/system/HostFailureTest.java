@@ -16,6 +16,13 @@ class HostFailureTest extends CoalitionStory {
   void aHostEndsWithItsBrokerAndTheStatusSaysWhy() throws IOException {
     Command host = startHostProcess();
 
+    // A run that would fill any disk never reaches the log.
+    assertThat(
+            attempt("run start --no-privacy --run endless --pruning none --rounds 2000000000")
+                .err())
+        .contains("does not fit the host");
+    assertThat(attempt("run list").out()).doesNotContain("endless");
+
     // The broker's next checkpoint then fails, as on a full disk.
     Files.move(operator.file("coalition/broker"), operator.file("lost"));
 

@@ -111,15 +111,29 @@ public final class PruneFl implements MaskPolicy {
    * half.
    */
   private static double decrease(RoundOutcome round) {
-    PruningPolicy policy = round.run().definition().getPruning();
-    double usual =
-        ReconfigurationSchedule.decrease(
-            round.round(), policy.getMaxDecrease(), policy.getHalfLife());
     double seconds = round.cost().roundSeconds(round.mask().keptPerLayer());
     boolean isFarTooLarge =
         round.run().statesCostIn(round.round())
             && seconds > FAR_TOO_LARGE * round.cost().fixedSeconds();
+    return decrease(round.run(), round.round(), isFarTooLarge);
+  }
+
+  private static double decrease(TrainingPlan run, int round, boolean isFarTooLarge) {
+    PruningPolicy policy = run.definition().getPruning();
+    double usual =
+        ReconfigurationSchedule.decrease(round, policy.getMaxDecrease(), policy.getHalfLife());
     return isFarTooLarge ? Math.max(usual, Math.min(2 * usual, LARGEST_DOUBLE_STEP)) : usual;
+  }
+
+  /** The density after a round's decision if no weight regrows. */
+  public static double leastDensity(TrainingPlan run, int round, double before) {
+    return before * (1 - decrease(run, round, run.statesCostIn(round)));
+  }
+
+  /** The density after a round's decision if weights regrow up to the run's limit. */
+  public static double mostDensity(TrainingPlan run, int round, double before) {
+    double limit = bound(run.definition().getPruning(), round, run.lastRound() + 1).orElse(1);
+    return Math.max(limit, before * (1 - decrease(run, round, false)));
   }
 
   /** One agent can make a sum negative or infinite, and the run must still get its mask. */

@@ -1,0 +1,156 @@
+package io.coppice.run.view;
+
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.LogTensors;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Iterative;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.SnipPolicy;
+import io.coppice.run.settings.Settings;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.ShardKind;
+import io.coppice.schemas.TensorEncoding;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+
+/**
+ * The bytes that a whole run transfers and stores, forecast from its definition. Pruning may depend
+ * on the data, so there is a lower and an upper forecast.
+ *
+ * @param agent the traffic of a partner without a keeper
+ * @param keeper the traffic of a partner with an agent and a keeper
+ * @param log the size of one replica
+ */
+public record RunCosts(Traffic agent, Traffic keeper, double log) {
+
+  /** A partner's uploaded and downloaded bytes. */
+  public record Traffic(double up, double down) {}
+
+  private static final long MB = 1 << 20;
+
+  /** What the log holds per update besides values: signatures, metrics, and Kafka's own topics. */
+  private static final int ENVELOPE_BYTES = 10 << 10;
+
+  /** Longer runs are extrapolated, so that a billion rounds do not stall the command. */
+  private static final int MAX_FOLLOWED_ROUNDS = 100_000;
+
+  /** The costs if the policy prunes as little as it may. */
+  public static RunCosts most(TrainingPlan run) {
+    return of(run, run.lastRound() + 1, false);
+  }
+
+  /** The costs of the first rounds if the policy prunes as much as it may. */
+  public static RunCosts least(TrainingPlan run, int rounds) {
+    return of(run, rounds, true);
+  }
+
+  private static RunCosts of(TrainingPlan run, int rounds, boolean isLeast) {
+    TrainingRun settings = run.definition();
+    int size = run.layout().size();
+    List<Integer> lastLengths = run.updateRules().getLastLengths();
+    int usualRounds = settings.getRounds() - lastLengths.size();
+    double density = isLeast && run.firstRound() < 0 ? 0 : ImportedNetwork.density(settings);
+    double deltas = 0;
+    double uploads = (double) rounds * run.updateRules().getValidationValues();
+    double masks = 1;
+    int followed = Math.min(rounds, MAX_FOLLOWED_ROUNDS);
+    double repeats = (double) rounds / followed;
+    for (int round = 0; round < followed; round++) {
+      double active = size - (1 - density) * run.layout().prunableSize();
+      deltas += repeats * (round < usualRounds ? active : lastLengths.get(round - usualRounds));
+      if (run.newMaskAfter(round)) {
+        uploads += run.uploadsImportanceIn(round) ? repeats * size : 0;
+        density = densityAfter(run, round, density, isLeast);
+        masks += repeats;
+      }
+    }
+    double updates =
+        bytes(run.encoding(ShardKind.DELTA), deltas)
+            + bytes(run.encoding(ShardKind.IMPORTANCE), uploads);
+    double uploadSums = bytes(run.aggregateEncoding(ShardKind.IMPORTANCE), uploads);
+    double model = (double) Float.BYTES * size;
+    double firstModel = settings.getModel() == null ? 0 : model;
+    double download =
+        firstModel + bytes(run.aggregateEncoding(ShardKind.DELTA), deltas) + masks * (size / 8.0);
+
+    double agents = Settings.asked(settings.getParticipation());
+    double asked = Math.min(1, agents / settings.getParticipation().getExpectedAgents());
+    double senders = agents + run.keepers().size(); // a keeper uploads as much as an agent
+    // A new mask gets a checkpoint at most every ten rounds. Compaction may leave only the last
+    // one.
+    int earlier =
+        (rounds - 1) / settings.getCheckpointEvery() + Math.min((int) masks - 1, rounds / 10);
+    double checkpoints =
+        firstModel + (isLeast ? 1 : 1 + earlier) * model * (1 + run.momentsPerParameter());
+    double envelopes = isLeast ? 0 : senders * rounds * ENVELOPE_BYTES;
+    return new RunCosts(
+        new Traffic(asked * updates, download),
+        // A keeper recomputes each sum from all updates, but its partner has sent two of them.
+        new Traffic(2 * updates, download + firstModel + (senders - 2) * updates + uploadSums),
+        download + senders * updates + uploadSums + checkpoints + envelopes);
+  }
+
+  private static double densityAfter(TrainingPlan run, int round, double before, boolean isLeast) {
+    TrainingRun settings = run.definition();
+    PruningPolicy policy = settings.getPruning();
+    return switch (MaskPolicy.named(policy.getPolicy())) {
+      case PruneFl _ ->
+          isLeast
+              ? PruneFl.leastDensity(run, round, before)
+              : PruneFl.mostDensity(run, round, before);
+      case Iterative _, SnipPolicy _ -> {
+        double kept = Math.min(1, policy.getTargetDensity() / ImportedNetwork.density(settings));
+        yield before * Math.pow(kept, 1.0 / run.decisions().count());
+      }
+      default -> isLeast ? 0 : 1;
+    };
+  }
+
+  private static double bytes(TensorEncoding encoding, double values) {
+    return values * LogTensors.encoding(encoding).bytes((int) MB) / MB;
+  }
+
+  /**
+   * Estimates the heap that an agent needs for a run at its peak, in bytes, while the network is
+   * dense. The samples are not included. docs/operations.md has the rule.
+   */
+  public static long agentHeap(TrainingPlan run) {
+    long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
+    // Exact sums process one sample at a time, but may have more values than the model.
+    long batch =
+        run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
+    long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;
+    long further = Math.max(0, run.mostValues() - run.layout().size());
+    long bytes = 4 * MB + 16 * batch * activations + further * perParameter;
+    for (ParameterTensor tensor : run.layout().tensors()) {
+      List<Integer> shape = tensor.shape();
+      bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));
+      if (shape.size() == 2) { // importance keeps the inputs and gradients of a whole round
+        bytes += run.samplesPerRound() * (4L * shape.getLast() + 12L * shape.getFirst());
+      }
+    }
+    return bytes;
+  }
+
+  /** Estimates the heap with which {@code coppice host} serves this run alone, in bytes. */
+  public static long hostHeap(TrainingPlan run) {
+    long size = run.layout().size();
+    long sums = Math.min(256 * MB, 8 * size);
+    int pruningService =
+        (run.decisions().count() > 0 ? 60 : 20)
+            + 8 * run.momentsPerParameter()
+            + (run.hasLayers() ? 8 : 0);
+    return 300 * MB + sums + pruningService * size;
+  }
+
+  /**
+   * The heap below which the host certainly fails. While it applies a round, it holds the old and
+   * the new model, the sum, and the optimiser's moments.
+   */
+  public static long leastHostHeap(TrainingPlan run) {
+    double ofActive = (1 + run.momentsPerParameter()) * ImportedNetwork.density(run.definition());
+    return (long) ((2 + ofActive) * Float.BYTES * run.layout().size());
+  }
+}

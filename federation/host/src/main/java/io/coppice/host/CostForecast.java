@@ -1,0 +1,143 @@
+package io.coppice.host;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.common.user.UserError;
+import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.RunCosts;
+import io.coppice.run.view.RunCosts.Traffic;
+import io.coppice.service.HostReport.Capacity;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Tells the operator what a large run will cost. It refuses only a run that cannot fit the host
+ * even in the best case, and warns of one that may not fit.
+ */
+final class CostForecast {
+
+  private static final int LARGE_PARAMETERS = 1_000_000;
+  private static final double LARGE_LOG_BYTES = 1e9;
+
+  private final TrainingPlan run;
+  private final Optional<Capacity> host;
+  private final RunCosts least;
+  private final RunCosts most;
+
+  /**
+   * @param host empty if it is unknown. This process's own limits say nothing about the host's.
+   */
+  CostForecast(TrainingPlan run, Optional<Capacity> host) {
+    this.run = run;
+    this.host = host;
+    this.least = RunCosts.least(run, run.lastRound() + 1);
+    this.most = RunCosts.most(run);
+  }
+
+  /**
+   * @throws UserError if the run cannot fit the host
+   */
+  void check() {
+    int rounds = run.lastRound() + 1;
+    int patience = run.definition().getEvaluation().getPatience();
+    RunCosts shortest = patience > 0 ? RunCosts.least(run, Math.min(patience, rounds)) : least;
+    List<Diagnostic> shortages = shortages(shortest.log(), RunCosts.leastHostHeap(run));
+    if (!shortages.isEmpty()) {
+      List<String> lines = new ArrayList<>(List.of("The run does not fit the host."));
+      shortages.forEach(shortage -> lines.add(shortage.text()));
+      costs().forEach(cost -> lines.add(cost.text()));
+      throw UserError.failed("%s", String.join(System.lineSeparator(), lines));
+    }
+  }
+
+  /** The costs of a large run, and warnings if a run may not fit. */
+  List<Diagnostic> diagnostics() {
+    List<Diagnostic> all = new ArrayList<>(costs());
+    all.addAll(shortages(most.log(), RunCosts.hostHeap(run)));
+    return all;
+  }
+
+  private boolean isLarge() {
+    return run.layout().size() >= LARGE_PARAMETERS || most.log() >= LARGE_LOG_BYTES;
+  }
+
+  private List<Diagnostic> costs() {
+    if (!isLarge()) {
+      return List.of();
+    }
+    List<Diagnostic> lines = new ArrayList<>();
+    lines.add(
+        Diagnostic.info(
+            "Estimated costs of %s%s:",
+            Figures.count(run.lastRound() + 1, "round"),
+            run.decisions().count() > 0 ? ", depending on how much is pruned" : ""));
+    if (run.isPrivate()) {
+      lines.add(traffic("A partner with a keeper", RunCosts::keeper));
+    }
+    lines.add(
+        traffic(run.isPrivate() ? "A partner without a keeper" : "A partner", RunCosts::agent));
+    lines.add(
+        Diagnostic.info(
+            "  Each partner needs %s of memory for Java's heap, besides its data and any Python script.",
+            Figures.bytes(RunCosts.agentHeap(run))));
+    lines.add(
+        Diagnostic.info(
+            "  The host needs %s of disk, and %s of memory for Java's heap.",
+            range(least.log(), most.log()), Figures.bytes(RunCosts.hostHeap(run))));
+    if (host.flatMap(Capacity::freeDisk).isEmpty()) {
+      lines.add(
+          Diagnostic.info(
+              "  Check the host's %s yourself, because this command has no access to the figures.",
+              host.isEmpty() ? "disk and memory" : "disk"));
+    }
+    lines.add(
+        Diagnostic.info(
+            "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
+    if (run.keepers().size() > DefinitionRules.MIN_KEEPERS) {
+      lines.add(
+          Diagnostic.info(
+              "Fewer than the run's %d keepers save both, too: --set privacy.keepers=NAME,NAME. The other partners must then agree to trust these keepers, who could read their updates if they all colluded.",
+              run.keepers().size()));
+    }
+    return lines;
+  }
+
+  private Diagnostic traffic(String who, Function<RunCosts, Traffic> role) {
+    Traffic low = role.apply(least);
+    Traffic high = role.apply(most);
+    return Diagnostic.info(
+        "  %s uploads %s, and downloads %s.",
+        who, range(low.up(), high.up()), range(low.down(), high.down()));
+  }
+
+  private static String range(double low, double high) {
+    return (high > 1.1 * low ? Figures.bytes(low) + " to " : "") + Figures.bytes(high);
+  }
+
+  private List<Diagnostic> shortages(double disk, long heap) {
+    List<Diagnostic> shortages = new ArrayList<>();
+    Optional<Long> free = host.flatMap(Capacity::freeDisk);
+    if (free.isPresent() && free.get() < disk) {
+      shortages.add(
+          Diagnostic.warning(
+              "low-disk-space",
+              "The run's log needs %s, but the host's disk has only %s free. Free some space, for example with 'coppice run archive RUN --out OTHER-DISK'.",
+              range(least.log(), most.log()),
+              Figures.bytes(free.get())));
+    }
+    if (isLarge() && host.isPresent() && host.get().heap() < heap) {
+      long need = RunCosts.hostHeap(run);
+      shortages.add(
+          Diagnostic.warning(
+              "low-host-memory",
+              "The run needs about %s of memory, but 'coppice host' may use only %s. Restart it with more, such as with COPPICE_JAVA_OPTS=-Xmx%dg.",
+              Figures.bytes(need),
+              Figures.bytes(host.get().heap()),
+              Math.ceilDiv(need, 1_000_000_000)));
+    }
+    return shortages;
+  }
+}
