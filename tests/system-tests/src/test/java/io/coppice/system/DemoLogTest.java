@@ -344,6 +344,7 @@ class DemoLogTest {
         .contains("after round 1: lenet5, mask 1, density 0.");
     assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
     assertThat(run.out()).contains("rounded to 8 bits, the file has accuracy");
+    assertThat(run.out()).contains("older runtimes", "--float").doesNotContain("memory to load");
 
     Path exact = temporary.resolve("exact.onnx");
     assertThat(export(exact, "--float").out()).doesNotContain("rounded");

@@ -13,6 +13,7 @@ import io.coppice.learning.export.CFile;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
@@ -96,6 +97,10 @@ final class ModelExportCommand extends Subcommand {
       }
       card.rounding().ifPresent(out::println);
       if (!isC) {
+        PrecisionOption.loadingCost(written).ifPresent(out::println);
+        if (written.precision() != Precision.FLOAT32) {
+          out.println("For older runtimes, such as OpenCV 4, export with --float.");
+        }
         PrecisionOption.overBudget(card, file).ifPresent(card::warn);
       }
       out.printf("%s is its model card.%n", card.writeBeside(file));

@@ -1,8 +1,13 @@
 package io.coppice.console.model;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.learning.export.TrainedModel;
+import io.coppice.learning.onnx.PackedWeights;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.relay.Coalition;
 import io.coppice.run.DeviceBudget;
@@ -10,11 +15,16 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Option;
 
 /** The option that chooses between a packed model file and one in float32. */
 final class PrecisionOption {
+
+  /** Fewer bytes of memory are not worth a sentence. */
+  private static final long LARGE_MEMORY = 20_000_000;
 
   @Option(names = "--float")
   private boolean isFloat;
@@ -44,6 +54,25 @@ final class PrecisionOption {
               "The file was not tested on the run's test data: %s",
               e.getMessage()));
     }
+  }
+
+  /** States the memory that a large packed file needs, because its size suggests far less. */
+  static Optional<Diagnostic> loadingCost(TrainedModel written) {
+    long bytes = loadingBytes(written, written.precision());
+    return written.precision() == Precision.FLOAT32 || bytes < LARGE_MEMORY
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.info(
+                "ONNX Runtime needs about %s of memory to load this file. With --float, the file is larger, but loads in about %s.",
+                Figures.bytes(bytes), Figures.bytes(loadingBytes(written, Precision.FLOAT32))));
+  }
+
+  private static long loadingBytes(TrainedModel model, Precision precision) {
+    List<ParameterTensor> layers = model.layout().prunable();
+    int[] active = model.mask().keptPerLayer();
+    return IntStream.range(0, active.length)
+        .mapToLong(i -> PackedWeights.loadingBytes(layers.get(i).size(), active[i], precision))
+        .sum();
   }
 
   /** Warns of a file that exceeds the budget although the default one would fit. */

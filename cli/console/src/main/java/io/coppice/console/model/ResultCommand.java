@@ -16,6 +16,7 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -127,6 +128,7 @@ public final class ResultCommand extends Subcommand {
                       "The run's test gave the exact model %s. That test score is as reported; the log cannot prove it.%n",
                       verdict.withBaseline()));
       out.println(card.needs());
+      PrecisionOption.loadingCost(CompactModel.of(card.model())).ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
       out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
       out.printf("%s: its model card.%n", page);

@@ -30,6 +30,8 @@ import java.util.stream.IntStream;
  */
 /*
  * ONNX Runtime computes Cast and Mul once when it loads a file, but DequantizeLinear in every call.
+ * It keeps all intermediate tensors until it has computed the last one, so unpacking in blocks
+ * would save nothing. Instead, the intermediate tensors are few, and have small types.
  *
  * Reading interprets no operator. It builds a tensor's nodes again from its constants, and refuses
  * a file that has other ones. So a file cannot mean one thing here and another in a runtime.
@@ -48,11 +50,12 @@ public final class PackedWeights {
   private static final String BITMAP = "B";
   private static final String DIMS = "D";
   private static final String SCALES = "S";
+  private static final String ZERO = "O";
 
   /** The first operator set in which Mul broadcasts. */
   private static final int SET_FOR_SCALES = 7;
 
-  /** The first operator set with CumSum. */
+  /** The first operator set with Range and ScatterElements. */
   private static final int SET_FOR_BITMAPS = 11;
 
   /** The most weights in the bitmaps of one file. Each bit becomes four bytes in memory. */
@@ -105,6 +108,23 @@ public final class PackedWeights {
     graph.addAllNode(plain.getNodeList());
   }
 
+  /**
+   * Estimates the bytes of memory that ONNX Runtime needs to load a tensor. The factors were
+   * measured with version 1.24.
+   *
+   * @param active the weights that are not pruned
+   */
+  public static long loadingBytes(long weights, long active, Precision precision) {
+    if (precision == Precision.FLOAT32) {
+      return 9 * weights;
+    }
+    boolean hasBitmap = (weights - active) * precision.bits() > weights;
+    if (!hasBitmap) {
+      return (13 + precision.bytes()) * weights;
+    }
+    return precision == Precision.INT8 ? 20 * weights + 9 * active : 22 * weights + 20 * active;
+  }
+
   private static List<GraphProto> forms(
       String prefix, TensorProto tensor, Matrix matrix, Precision precision, boolean allowsBitmap) {
     float[] weights = Tensor.floats(tensor);
@@ -134,13 +154,17 @@ public final class PackedWeights {
     if (!isPruned || !allowsBitmap) {
       return List.of(form.apply(dense));
     }
+    boolean isEmpty = active.isEmpty();
+    if (isEmpty) {
+      active.set(0); // stores one zero, because OpenCV and OpenVINO cannot scatter an empty tensor
+    }
     Stored sparse =
         new Stored(
             dense.name,
             dense.dims,
             precision,
-            bytes(IntStream.concat(IntStream.of(0), active.stream().map(level)), precision),
-            false,
+            bytes(active.stream().map(level), precision),
+            isEmpty,
             ByteString.copyFrom(
                 Arrays.copyOf(active.toByteArray(), Math.ceilDiv(weights.length, Byte.SIZE))),
             dense.scales,
@@ -162,7 +186,7 @@ public final class PackedWeights {
   /**
    * One packed tensor.
    *
-   * @param levels little-endian. With a bitmap: a 0, and then those of the active weights
+   * @param levels little-endian. With a bitmap: only those of the active weights
    * @param hasZeros whether a level of 0 is a pruned weight
    * @param bitmap a bit for each weight, the lowest bit first; empty if all weights have a level
    * @param transposed whether the scales belong to the last axis, and not to the first
@@ -217,11 +241,11 @@ public final class PackedWeights {
     }
 
     private boolean isComplete() {
-      long count = bitmap.isEmpty() ? size() : active().cardinality() + 1;
+      long count = bitmap.isEmpty() ? size() : active().cardinality();
       return scales.length == (transposed ? dims.getLast() : dims.getFirst())
           && levels.size() == Math.multiplyExact(count, precision.bytes())
           && (bitmap.isEmpty()
-              || (bitmap.size() == Math.ceilDiv(size(), Byte.SIZE) && level(0) == 0));
+              || (bitmap.size() == Math.ceilDiv(size(), Byte.SIZE) && active().length() <= size()));
     }
 
     private int level(int index) {
@@ -234,7 +258,7 @@ public final class PackedWeights {
       float[] weights = new float[Math.toIntExact(size())];
       int columns = weights.length / scales.length;
       BitSet active = active();
-      for (int i = 0, next = 1; i < weights.length; i++) {
+      for (int i = 0, next = 0; i < weights.length; i++) {
         if (bitmap.isEmpty() || active.get(i)) {
           int level = level(bitmap.isEmpty() ? i : next++);
           float scale = scales[transposed ? i % scales.length : i / columns];
@@ -251,12 +275,15 @@ public final class PackedWeights {
         constant(
             tensor.hasZeros ? WITH_ZEROS : ACTIVE,
             tensor.precision == Precision.INT8 ? DataType.INT8 : DataType.INT16,
-            tensor.bitmap.isEmpty() ? tensor.dims : List.of(count),
+            tensor.bitmap.isEmpty() ? tensor.dims : List.of(1L, count),
             tensor.levels);
-    String values = cast(levels, DataType.FLOAT);
-    if (!tensor.bitmap.isEmpty()) {
-      part.addInitializer(Protos.vector(prefix + DIMS, tensor.dims));
-      values = node("Reshape", node("Gather", values, indexes(tensor)), prefix + DIMS);
+    String values;
+    if (tensor.bitmap.isEmpty()) {
+      values = cast(levels, DataType.FLOAT);
+    } else if (tensor.precision == Precision.INT8) {
+      values = cast(scatter(tensor, levels, DataType.INT8, Byte.BYTES), DataType.FLOAT);
+    } else { // OpenCV cannot scatter 16-bit integers
+      values = scatter(tensor, cast(levels, DataType.FLOAT), DataType.FLOAT, Float.BYTES);
     }
     List<Integer> shape =
         new ArrayList<>(Collections.nCopies(tensor.transposed ? 1 : tensor.dims.size(), 1));
@@ -267,14 +294,25 @@ public final class PackedWeights {
     return part.build();
   }
 
-  /** The running count of set bits is the index of an active weight's level. Others get index 0. */
-  private String indexes(Stored tensor) {
-    String bytes =
-        constant(BITMAP, DataType.UINT8, List.of((long) tensor.bitmap.size(), 1L), tensor.bitmap);
-    String shifted = node("Div", cast(bytes, DataType.INT32), int32(1, 2, 4, 8, 16, 32, 64, 128));
-    String padded = node("Reshape", node("Mod", shifted, int32(2)), int64(-1));
-    String bits = node("Slice", padded, int64(0), int64(tensor.size()));
-    return node("Mul", node("CumSum", bits, int32(0)), bits);
+  /** Puts the levels of the active weights into a tensor of zeros. */
+  private String scatter(Stored tensor, String levels, DataType type, int typeBytes) {
+    String zero = constant(ZERO, type, List.of(), ByteString.copyFrom(new byte[typeBytes]));
+    String zeros = node("Expand", zero, int64(1L, tensor.size()));
+    String row = node("ScatterElements", zeros, positions(tensor.bitmap), levels);
+    part.getNodeBuilderList().getLast().addAttribute(Protos.integer("axis", 1));
+    part.addInitializer(Protos.vector(prefix + DIMS, tensor.dims));
+    return node("Reshape", row, prefix + DIMS);
+  }
+
+  /**
+   * Finds the set bits with a table of all bytes, because BitShift fails in OpenCV and OpenVINO.
+   */
+  private String positions(ByteString bitmap) {
+    String all = node("Reshape", node("Range", int32(0), int32(256), int32(1)), int64(256L, 1L));
+    String table = node("Mod", node("Div", all, int32(1, 2, 4, 8, 16, 32, 64, 128)), int32(2));
+    String bytes = constant(BITMAP, DataType.UINT8, List.of((long) bitmap.size()), bitmap);
+    String bits = node("Gather", cast(table, DataType.BOOL), cast(bytes, DataType.INT32));
+    return node("NonZero", node("Reshape", bits, int64(-1L)));
   }
 
   private String constant(String role, DataType type, List<Long> dims, ByteString data) {
@@ -296,9 +334,9 @@ public final class PackedWeights {
         .getName();
   }
 
-  private String int64(long value) {
+  private String int64(Long... values) {
     String name = prefix + letter++;
-    part.addInitializer(Protos.vector(name, List.of(value)));
+    part.addInitializer(Protos.vector(name, List.of(values)));
     return name;
   }
 
@@ -359,6 +397,6 @@ public final class PackedWeights {
   private static void checkIntact(boolean condition) {
     checkArgument(
         condition,
-        "Its packed weights are damaged or were edited; copy or export the model again.");
+        "Its packed weights are damaged, edited, or from another version of Coppice; copy or export the model again.");
   }
 }

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import ai.onnxruntime.OrtEnvironment;
+import ai.onnxruntime.TensorInfo;
 import com.google.protobuf.ByteString;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
@@ -16,12 +18,15 @@ import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.QuantisedWeights;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
+import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.solve.NoveltyDetector;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.assertj.core.api.AbstractThrowableAssert;
@@ -80,7 +85,7 @@ class PackedFileTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, INT8, 66000", "1, INT16, 128000", "0.25, INT8, 29000"})
+  @CsvSource({"1, INT8, 66000", "1, INT16, 128000", "0.25, INT8, 29500"})
   void aWeightTakesItsBytesAndAPrunedOneABit(double density, Precision precision, long most) {
     assertThat(OnnxFile.size(lenet(density, precision), "1")).isBetween(most - 3000, most);
   }
@@ -91,7 +96,7 @@ class PackedFileTest {
 
     assertThat(OnnxFile.read(file).mask().density()).isOne();
     assertThat(parse(file).getGraph().getNodeList())
-        .noneMatch(node -> node.getOpType().equals("CumSum"));
+        .noneMatch(node -> node.getOpType().equals("NonZero"));
   }
 
   @ParameterizedTest
@@ -102,6 +107,38 @@ class PackedFileTest {
 
     assertThat(read.grownSince(model.mask())).containsOnly(0);
     assertThat(read.density()).isCloseTo(density, within(0.02));
+  }
+
+  /** ONNX Runtime holds all these tensors at once while it loads a file. */
+  @Test
+  void unpackingComputesFewBytesPerWeight() throws Exception {
+    ModelProto.Builder model = parse(write(lenet(0.1, Precision.INT8)));
+    List<NodeProto> nodes = model.getGraph().getNodeList();
+    GraphProto.Builder graph = model.getGraphBuilder().clearNode().clearInput().clearOutput();
+    nodes.stream()
+        .filter(node -> node.getInput(0).startsWith("~p"))
+        .forEach(node -> graph.addNode(node).addOutputBuilder().setName(node.getOutput(0)));
+    long bytes = 0;
+    try (var session = OrtEnvironment.getEnvironment().createSession(model.build().toByteArray());
+        var tensors = session.run(Map.of())) {
+      for (var tensor : tensors) {
+        TensorInfo info = (TensorInfo) tensor.getValue().getInfo();
+        bytes += info.getNumElements() * info.type.size;
+      }
+    }
+    assertThat((double) bytes / LENET.layout().size()).isBetween(4.0, 16.0);
+  }
+
+  @Test
+  void layersWithoutActiveWeightsStillLoad() throws Exception {
+    TrainedModel some = TestModels.of(LENET, 3);
+    Mask none = Mask.of(LENET.layout(), Stream.generate(BitSet::new).limit(5).toList());
+    TrainedModel model = some.with(LENET, none, some.parameters());
+    Path packed = write(RoundedModel.of(model, Precision.INT8));
+
+    assertThat(OnnxFile.read(packed).parameters()).isEqualTo(none.appliedTo(some.parameters()));
+    assertThat(part(parse(packed).getGraphBuilder(), "Z").getDimsList()).containsExactly(1L, 1L);
+    assertThat(results(packed, LENET.stack())).isEqualTo(results(write(model), LENET.stack()));
   }
 
   @Test
@@ -170,14 +207,14 @@ class PackedFileTest {
     int weights = 120 * 400_000;
     assertRefused(
             graph -> {
-              part(graph, "A").setDims(0, 1).setRawData(ByteString.copyFrom(new byte[1]));
+              part(graph, "A").setDims(1, 0).setRawData(ByteString.EMPTY);
               part(graph, "B")
                   .setDims(0, weights / 8)
                   .setRawData(ByteString.copyFrom(new byte[weights / 8]));
               part(graph, "D").setInt64Data(1, 400_000);
               graph.getInitializerBuilderList().stream()
-                  .filter(tensor -> tensor.getInt64DataList().equals(List.of(120L * 400)))
-                  .forEach(end -> end.setInt64Data(0, weights));
+                  .filter(tensor -> tensor.getInt64DataList().equals(List.of(1L, 120L * 400)))
+                  .forEach(end -> end.setInt64Data(1, weights));
             })
         .hasMessageContaining("at most 33,554,432 are allowed");
   }
