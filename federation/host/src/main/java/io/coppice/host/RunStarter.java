@@ -327,7 +327,7 @@ public final class RunStarter {
           "'coppice host' tests the models on %s, unless it has --test-data.%n", data.get());
     }
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
-      TrainingPlan defined = TrainingPlans.define(log, run, weights);
+      TrainingPlan defined = TrainingPlans.define(log, run, weights, out::println);
       out.printf("Run %s is defined. It starts as soon as its agents have joined.%n", defined.id());
       describe(run, earlier);
       return Optional.of(defined);

@@ -4,6 +4,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
+import java.time.Duration;
 import java.time.LocalDate;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -18,10 +19,12 @@ import org.slf4j.LoggerFactory;
 final class OwnerMessages implements Notifier {
 
   private static final int NEWS_LINES = 12;
+  private static final Duration PROGRESS_PAUSE = Duration.ofSeconds(55);
 
   private final PartnerHome home;
   private final Consumer<PartnerEvent> listener;
   private volatile boolean keepsNews;
+  private long nextProgress = System.nanoTime();
 
   OwnerMessages(PartnerHome home, Consumer<PartnerEvent> listener) {
     this.home = home;
@@ -44,6 +47,18 @@ final class OwnerMessages implements Notifier {
   /** Passes a transient message to the listener without saving it. */
   synchronized void mention(String line) {
     listener.accept(new PartnerEvent.Notice(line));
+  }
+
+  /**
+   * Shows progress about once a minute. Further lines are details, so that rounds stay readable.
+   */
+  synchronized void progress(String line) {
+    if (System.nanoTime() - nextProgress < 0) {
+      detail(line);
+    } else {
+      nextProgress = System.nanoTime() + PROGRESS_PAUSE.toNanos();
+      mention(line);
+    }
   }
 
   void detail(String line) {

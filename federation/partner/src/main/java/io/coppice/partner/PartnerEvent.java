@@ -68,6 +68,6 @@ public sealed interface PartnerEvent {
     }
   }
 
-  /** Information that needs no action, such as a run's memory use or the progress of a download. */
+  /** Information that needs no action, such as a run's memory use. */
   record Detail(String text) implements PartnerEvent {}
 }

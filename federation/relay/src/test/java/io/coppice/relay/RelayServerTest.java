@@ -110,7 +110,7 @@ class RelayServerTest {
   static void open() throws Exception {
     cluster = EmbeddedCluster.startTemporary(new Sizing(2, 1, Optional.empty()));
     kafka = EventLog.of(cluster.config());
-    run = kafka.define(Definitions.run("open-run").build(), _ -> List.of());
+    run = kafka.define(Definitions.run("open-run").build(), _ -> List.of(), _ -> {});
 
     coalition = Coalition.in(directory.resolve("coalition"), "localhost:" + FreePorts.next());
     relay = start();

@@ -105,7 +105,7 @@ class ThinLinkTest {
 
   @BeforeEach
   void join() throws Exception {
-    kafka.define(Definitions.run(name).build(), _ -> List.of());
+    kafka.define(Definitions.run(name).build(), _ -> List.of(), _ -> {});
     link = new BadLink(coalition.address().getPort());
     Invitation invitation = coalition.invite(name);
     Path key = home.resolve("partner.pem");
@@ -302,7 +302,7 @@ class ThinLinkTest {
       coalition.invite("newcomer");
       assertThat(poll.get()).isEmpty();
       news = way.news();
-      kafka.define(Definitions.run("awaited").build(), _ -> List.of());
+      kafka.define(Definitions.run("awaited").build(), _ -> List.of(), _ -> {});
       while (way.news() == news) {
         Thread.sleep(10);
       }

@@ -87,7 +87,7 @@ class StatisticsTest extends CoalitionStory {
     TrainingRun forged = log.find(Optional.of("heart-1-statistics")).orElseThrow().definition();
     forged.setRunId("forged");
     forged.getUpdates().setSensitivity(1.0);
-    RunDefinition run = log.define(forged, _ -> List.of());
+    RunDefinition run = log.define(forged, _ -> List.of(), _ -> {});
 
     Await.until(
         "all agents and keepers have refused",

@@ -18,6 +18,7 @@ import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
@@ -106,6 +107,9 @@ final class AuditVerifyCommand extends Subcommand {
     long start = System.nanoTime();
     Verification result;
     try (ProgressLine progress = new ProgressLine(err, "verifying " + run.id())) {
+      if (!quiet && source instanceof KafkaEvidence remote) {
+        remote.onProgress(progress::println);
+      }
       Consumer<RoundVerdict> listener =
           verdict -> {
             if (json) {

@@ -70,6 +70,12 @@ public final class ProgressLine implements AutoCloseable {
     }
   }
 
+  /** Prints a line that stays, with or without a terminal. */
+  public void println(String line) {
+    wipe();
+    terminal.println(line);
+  }
+
   @Override
   public void close() {
     wipe();

@@ -143,9 +143,10 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** A checkpoint would be faster, but the operator could add a forged one after the audit. */
-  private static TrainedModel recompute(OpenLog open, TrainingPlan run, int round)
+  private TrainedModel recompute(OpenLog open, TrainingPlan run, int round)
       throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(open.log(), run)) {
+      evidence.onProgress(err::println);
       Lineage.Replay replay =
           Lineage.replay(evidence, run, round, Optional.empty(), Lineage.Updates.UNCONFIRMED, 1);
       return TrainedModels.of(open.log(), run, replay.model());
@@ -219,6 +220,7 @@ public final class ResultCommand extends Subcommand {
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {
+      evidence.onProgress(line::println);
       double rounds = run.lastRound() - run.firstRound() + 1.0;
       Verification result =
           new RunVerifier(

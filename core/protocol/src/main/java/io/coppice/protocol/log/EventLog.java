@@ -60,6 +60,8 @@ public record EventLog(
   /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
   private static final Duration MAX_UPLOAD_TIME = Duration.ofMinutes(15);
 
+  private static final int UPLOAD_STEP_BYTES = 2 << 20;
+
   private static final Duration POLL = Duration.ofMillis(200);
 
   public EventLog(ClusterConfig cluster, Transport transport, LogSerdes serdes) {
@@ -231,10 +233,12 @@ public record EventLog(
    *
    * @param weights returns the initial weights, given the number of partitions. Called only if the
    *     definition brings its own network. Weights and definition are written in one transaction
+   * @param say receives the progress of a slow upload
    * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken;
    *     then nothing is written
    */
-  public RunDefinition define(TrainingRun run, IntFunction<List<CheckpointShard>> weights)
+  public RunDefinition define(
+      TrainingRun run, IntFunction<List<CheckpointShard>> weights, Consumer<String> say)
       throws InterruptedException {
     Failures.throwIf(
         LogKeys.nameFault("Run id", run.getRunId()).or(() -> DefinitionRules.fault(run)),
@@ -251,12 +255,11 @@ public record EventLog(
             : writer(transactionalId(id), id, MAX_UPLOAD_TIME)) {
       writer.begin();
       if (run.getModel() != null) {
-        RunDefinition planned = RunDefinition.stated(run, 0);
-        for (CheckpointShard shard : weights.apply(writer.partitions(Topic.MODELS))) {
-          String key = LogKeys.checkpoint(id, shard.getShard());
-          writer.sendByShard(
-              planned, Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
-        }
+        upload(
+            writer,
+            RunDefinition.stated(run, 0),
+            weights.apply(writer.partitions(Topic.MODELS)),
+            say);
       }
       writer.sendByRun(Topic.RUNS, serdes.runs, id, run);
       since = writer.commit();
@@ -265,6 +268,28 @@ public record EventLog(
     // transactional id waits until they are visible.
     operatorWriter(id).close();
     return RunDefinition.stated(run, since);
+  }
+
+  private void upload(
+      TransactionalWriter writer,
+      RunDefinition run,
+      List<CheckpointShard> shards,
+      Consumer<String> say)
+      throws InterruptedException {
+    long total = shards.stream().mapToLong(shard -> shard.getValues().remaining()).sum();
+    Progress progress = new Progress("Sending the initial weights", total, say, System::nanoTime);
+    long sent = 0;
+    long flushed = 0;
+    for (CheckpointShard shard : shards) {
+      sent += shard.getValues().remaining();
+      String key = LogKeys.checkpoint(run.id(), shard.getShard());
+      writer.sendByShard(run, Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
+      if (sent - flushed >= UPLOAD_STEP_BYTES) {
+        writer.flush(); // otherwise the producer's buffer would count as sent
+        flushed = sent;
+        progress.reached(sent);
+      }
+    }
   }
 
   private TransactionalWriter operatorWriter(String runId) {

@@ -28,6 +28,9 @@ public interface EvidenceSource extends AutoCloseable {
     return false;
   }
 
+  /** Tells the user how far a slow check of this evidence has come. */
+  default void tellProgress(String line) {}
+
   /** A run by its id; the newest if the id is empty. */
   default Optional<RunDefinition> find(Optional<String> runId) {
     return runId.isEmpty()

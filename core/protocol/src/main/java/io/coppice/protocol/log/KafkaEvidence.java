@@ -35,6 +35,7 @@ public final class KafkaEvidence implements EvidenceSource {
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
 
   private final boolean isShared;
+  private Consumer<String> progress;
 
   /**
    * Looks up partition counts. In {@link #live} evidence, all cursors also read through this
@@ -54,6 +55,7 @@ public final class KafkaEvidence implements EvidenceSource {
     this.log = log;
     this.runs = runs;
     this.isShared = isShared;
+    this.progress = log.transport()::tellProgress;
     this.common = new Connection(isShared ? reader(runs.getFirst()) : log.direct().reader());
   }
 
@@ -73,6 +75,16 @@ public final class KafkaEvidence implements EvidenceSource {
   /** Lets the cursors of {@link #live} evidence read up to the present end of the log. */
   public void refresh() {
     common.reader.refreshEnds();
+  }
+
+  /** Sends the progress of slow checks to {@code say}, instead of the transport. */
+  public void onProgress(Consumer<String> say) {
+    progress = say;
+  }
+
+  @Override
+  public void tellProgress(String line) {
+    progress.accept(line);
   }
 
   @Override

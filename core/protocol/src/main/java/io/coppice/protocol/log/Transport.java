@@ -5,6 +5,7 @@ import io.coppice.schemas.SchemaRegistry;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.ServiceLoader;
+import org.slf4j.LoggerFactory;
 
 /** Connects to the log, either with Kafka's own protocol or over HTTPS through a relay. */
 public interface Transport {
@@ -45,4 +46,9 @@ public interface Transport {
   RecordSink sink(String id, Optional<Duration> longest);
 
   SchemaRegistry registry();
+
+  /** Tells the user of this process how far a slow task on the log has come. */
+  default void tellProgress(String line) {
+    LoggerFactory.getLogger(Transport.class).info(line);
+  }
 }

@@ -1,6 +1,7 @@
 package io.coppice.protocol.relay;
 
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.Progress;
 import io.coppice.protocol.log.RecordSource.Fetched;
 import io.coppice.protocol.relay.RelayClient.Request;
 import io.coppice.protocol.relay.Wire.Index;

@@ -3,6 +3,7 @@ package io.coppice.protocol.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.Progress;
 import io.coppice.protocol.log.RecordSink;
 import io.coppice.protocol.relay.RelayClient.Request;
 import io.coppice.protocol.relay.Wire.Written;

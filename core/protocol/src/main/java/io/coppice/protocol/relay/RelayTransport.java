@@ -3,6 +3,7 @@ package io.coppice.protocol.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.Progress;
 import io.coppice.protocol.log.RecordSink;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.protocol.log.Transport;
@@ -98,6 +99,11 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   /** Sends the progress of slow transfers to {@code say}, instead of the logger. */
   public void onProgress(Consumer<String> say) {
     notes = say;
+  }
+
+  @Override
+  public void tellProgress(String line) {
+    notes.accept(line);
   }
 
   Progress progress(String verb, Stream<Place> places, long bytes) {

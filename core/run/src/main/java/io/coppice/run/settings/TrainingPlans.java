@@ -11,6 +11,7 @@ import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 
 /**
@@ -79,16 +80,27 @@ public final class TrainingPlans {
 
   /**
    * Writes the lengths and limits into a definition, and then calls {@link
-   * EventLog#define(TrainingRun, IntFunction)}.
+   * EventLog#define(TrainingRun, IntFunction, Consumer)}.
    *
    * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken
    */
   public static TrainingPlan define(
       EventLog log, TrainingRun run, IntFunction<List<CheckpointShard>> weights)
       throws InterruptedException {
+    return define(log, run, weights, _ -> {});
+  }
+
+  /** Defines a run, and tells {@code say} the progress of a slow upload. */
+  public static TrainingPlan define(
+      EventLog log,
+      TrainingRun run,
+      IntFunction<List<CheckpointShard>> weights,
+      Consumer<String> say)
+      throws InterruptedException {
     Failures.throwIf(
         DefinitionValidator.problems(run).stream().map(Problem::sentence).findFirst(),
         IllegalArgumentException::new);
-    return TrainingPlan.of(run, log.define(TrainingPlan.withUpdateRules(run), weights).since());
+    return TrainingPlan.of(
+        run, log.define(TrainingPlan.withUpdateRules(run), weights, say).since());
   }
 }

@@ -14,6 +14,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.relay.Membership;
+import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
@@ -63,6 +64,7 @@ public final class ScriptReader {
           directory);
     }
     log = member.map(joined -> EventLog.of(joined.cluster()));
+    member.ifPresent(joined -> RelayTransport.of(joined.cluster()).onProgress(out::println));
   }
 
   /** Executes the script's request, and sends the result back through the pipe. */

@@ -1,4 +1,4 @@
-package io.coppice.protocol.relay;
+package io.coppice.protocol.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -21,5 +21,16 @@ class ProgressTest {
     assertThat(told)
         .hasSize(2)
         .endsWith("Sending updates: 560 kB of 800 kB at 64 kbit/s, about 0:30 left.");
+  }
+
+  @Test
+  void slowCheckIsToldWithinARound() {
+    List<String> told = new ArrayList<>();
+    AtomicLong nanos = new AtomicLong();
+    Progress progress = new Progress("Verifying run a", 2, told::add, nanos::get);
+    progress.checked(0.1);
+    nanos.set(10_000_000_000L);
+    progress.checked(0.5);
+    assertThat(told).containsExactly("Verifying run a: 25 %, about 0:30 left.");
   }
 }
