@@ -50,7 +50,8 @@ final class LengthLimit {
    */
   private double reference;
 
-  private Optional<Diagnostic> warning = Optional.empty();
+  private int grownIn;
+  private long grownTimes;
 
   LengthLimit(TrainingPlan run) {
     this.run = run;
@@ -125,20 +126,32 @@ final class LengthLimit {
   private void watchGrowth(int round, double length) {
     if (reference == 0) {
       reference = length;
-    } else if (warning.isEmpty() && length > SUSPICIOUS_GROWTH * reference) {
-      warning =
-          Optional.of(
-              Diagnostic.warning(
-                  "growing-sums",
-                  "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates.",
-                  round,
-                  Math.round(length / reference)));
+    } else if (grownTimes == 0 && length > SUSPICIOUS_GROWTH * reference) {
+      grownIn = round;
+      grownTimes = Math.round(length / reference);
     }
   }
 
   /** Names the first sum that counted although it was far longer than those at the start. */
   Optional<Diagnostic> warning() {
-    return warning;
+    return grownTimes == 0
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "growing-sums",
+                "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates.",
+                grownIn,
+                grownTimes));
+  }
+
+  ModelFold.Growth growth() {
+    return new ModelFold.Growth(reference, grownIn, grownTimes);
+  }
+
+  void restoreGrowth(ModelFold.Growth growth) {
+    reference = growth.reference();
+    grownIn = growth.round();
+    grownTimes = growth.times();
   }
 
   /** Appends what it remembers to the checkpoint that a round starts from. */

@@ -112,7 +112,8 @@ public final class ModelFold {
     this.lastRound = lastRound;
     this.listener = listener;
     this.ignored = ignored;
-    this.server = run.algorithm().server(run);
+    this.server =
+        detail == FoldDetail.POSITION ? (_, _, _, none) -> none : run.algorithm().server(run);
     this.limit = new LengthLimit(run);
   }
 
@@ -155,6 +156,24 @@ public final class ModelFold {
   }
 
   /**
+   * The state behind {@link #growingSums}, which checkpoints lack.
+   *
+   * @param reference the length of the first sum that counted; 0 before
+   * @param round the first round whose sum was suspiciously long
+   * @param times how much longer that sum was; 0 if there is none
+   */
+  public record Growth(double reference, int round, long times) {}
+
+  public Growth growth() {
+    return limit.growth();
+  }
+
+  /** Continues the {@link #growth} of an earlier fold. */
+  public void restoreGrowth(Growth growth) {
+    limit.restoreGrowth(growth);
+  }
+
+  /**
    * The validation score that follows from the round that was folded last; empty if that round has
    * no validation sums. It needs {@link FoldDetail#DECISIONS}.
    */
@@ -187,7 +206,7 @@ public final class ModelFold {
    *     yet; nobody may change them afterwards
    */
   public void restore(int round, int maskVersion, float[] checkpoint) {
-    int size = run.layout().size();
+    int size = detail == FoldDetail.POSITION ? 0 : run.layout().size();
     this.parameters = checkpoint.length == size ? checkpoint : Arrays.copyOf(checkpoint, size);
     this.maskVersion = maskVersion;
     this.mask = LogTensors.fromLog(run.layout(), masks.get(maskVersion).getLayers());
@@ -269,6 +288,10 @@ public final class ModelFold {
       RoundClosed round = closed.get(nextRound);
       if (round == null || round.getMaskVersion() != maskVersion || !isComplete(round)) {
         return;
+      }
+      if (detail == FoldDetail.POSITION) {
+        forgetBefore(++nextRound, maskVersion);
+        continue;
       }
       FoldedRound folded = fold(round);
       closed.remove(nextRound);
