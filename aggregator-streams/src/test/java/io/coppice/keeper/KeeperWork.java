@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.audit.VerifiedModels;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.service.Meters;
@@ -18,8 +19,9 @@ public final class KeeperWork {
       TrainingPlan run,
       KeeperIdentity identity,
       Path file,
+      VerifiedModels verified,
       MeterRegistry meters,
       InstantSource clock) {
-    return new RunUnblinder(log, run, identity, file, new Meters(meters), clock);
+    return new RunUnblinder(log, run, identity, file, verified, new Meters(meters), clock);
   }
 }

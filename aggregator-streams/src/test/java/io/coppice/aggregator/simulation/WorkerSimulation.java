@@ -7,8 +7,10 @@ import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.simulation.SimulatedProcess.Point;
 import io.coppice.aggregator.simulation.SimulatedStreams.Task;
 import io.coppice.aggregator.simulation.Workers.Kind;
+import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
@@ -30,6 +32,11 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,6 +44,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -47,6 +55,8 @@ import java.util.SplittableRandom;
 import java.util.function.ToIntFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import java.util.zip.Checksum;
 
 /**
  * One history of a run with real agents, keepers, pruning service and aggregator. As in {@link
@@ -72,7 +82,9 @@ final class WorkerSimulation implements AutoCloseable {
     DEADLINE_PASSES(25),
     AGGREGATOR_CRASH(10),
     AGENT_LEAVES(50),
-    SECOND_LIST(100);
+    SECOND_LIST(100),
+    CACHE_LOST(200),
+    CACHE_WRONG(300);
 
     private final int perMille;
 
@@ -92,6 +104,7 @@ final class WorkerSimulation implements AutoCloseable {
   private final Workers workers;
   private final TrainingPlan run;
   private final List<SimulatedProcess> processes = new ArrayList<>();
+  private final Set<String> damagedCaches = new HashSet<>();
   private int step;
 
   /**
@@ -129,6 +142,7 @@ final class WorkerSimulation implements AutoCloseable {
     checkOneListPerRound();
     checkRecords();
     audit();
+    checkStoredModels();
     checkThatRestartsWriteNothing();
   }
 
@@ -191,6 +205,8 @@ final class WorkerSimulation implements AutoCloseable {
   }
 
   private SimulatedProcess process(String name, UnaryOperator<Entry> view) {
+    mayDamageCache(name);
+    UnaryOperator<Entry> checked = expectingResumption(name, view);
     Map<Place, Boolean> isSlow = new HashMap<>();
     ToIntFunction<Place> batch =
         place ->
@@ -202,7 +218,7 @@ final class WorkerSimulation implements AutoCloseable {
         name,
         process ->
             workers.create(
-                name, new SimulatedTransport(log, process, random, batch, view).events()));
+                name, new SimulatedTransport(log, process, random, batch, checked).events()));
   }
 
   /** A large run waits for 50 agents, unless its operator starts it. */
@@ -233,6 +249,37 @@ final class WorkerSimulation implements AutoCloseable {
 
   private boolean strikes(Fault fault) {
     return faults.contains(fault) && random.nextInt(1000) < fault.perMille;
+  }
+
+  /** A keeper must neither refuse a round nor answer one twice because of its cache. */
+  private void mayDamageCache(String name) {
+    boolean isLost = strikes(Fault.CACHE_LOST);
+    if ((isLost || strikes(Fault.CACHE_WRONG)) && Files.exists(workers.cache(name))) {
+      damagedCaches.add(name);
+      note(name + (isLost ? " loses its cache" : " has wrong models"));
+      try (Stream<Path> files = Files.list(workers.cache(name))) {
+        for (Path file : files.toList()) {
+          if (isLost) {
+            Files.delete(file);
+          } else {
+            changeModel(file);
+          }
+        }
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+  }
+
+  /** Changes a weight and repairs the checksum, so that only the agents' signatures reveal it. */
+  private void changeModel(Path file) throws IOException {
+    byte[] bytes = Files.readAllBytes(file);
+    int end = bytes.length - Long.BYTES;
+    bytes[end - Float.BYTES * run.checkpointValues(1) + 1]++;
+    Checksum checksum = new CRC32C();
+    checksum.update(file.getFileName().toString().getBytes(StandardCharsets.UTF_8));
+    checksum.update(bytes, 0, end);
+    Files.write(file, ByteBuffer.wrap(bytes).putLong(end, checksum.getValue()).array());
   }
 
   private void freeze(SimulatedProcess process) {
@@ -311,6 +358,20 @@ final class WorkerSimulation implements AutoCloseable {
         .filter(submission -> run.keepers().contains(submission.getAgentId()));
   }
 
+  /** A keeper that has stored two rounds must not read the run's first updates again. */
+  private UnaryOperator<Entry> expectingResumption(String name, UnaryOperator<Entry> view) {
+    String[] stored = workers.cache(name).toFile().list();
+    boolean resumes = stored != null && stored.length > 1 && !damagedCaches.contains(name);
+    return entry -> {
+      if (resumes && entry.topic() == Topic.UPDATES) {
+        assertThat(entry.offset())
+            .as("an update that %s reads after its restart", name)
+            .isPositive();
+      }
+      return view.apply(entry);
+    };
+  }
+
   private void checkOneListPerRound() {
     var answers = unblindings().map(s -> List.of(s.getAgentId(), s.getRound(), s.getUnblinds()));
     assertThat(answers.distinct().map(answer -> answer.subList(0, 2)))
@@ -363,6 +424,28 @@ final class WorkerSimulation implements AutoCloseable {
     Verification audit = new RunVerifier(log, run, options, _ -> {}).verify();
     assertThat(audit.violation().map(Throwable::getMessage)).as("the audit").isEmpty();
     assertThat(audit.finished()).as("the run is verified to its end").isTrue();
+  }
+
+  /** Each partner's final model is the same with and without its stored models. */
+  private void checkStoredModels() throws InterruptedException {
+    float[] expected = model(run.lastRound(), VerifiedModels.NONE);
+    VerifiedModels stepwise = new VerifiedModels(workers.cache("reader"));
+    model(random.nextInt(run.lastRound()), stepwise);
+    assertThat(model(run.lastRound(), stepwise)).isEqualTo(expected);
+    if (events(RoundClosed.class).toList().getLast().getDropped() != null) {
+      return; // no signature would reveal a model that was changed together with its checksum
+    }
+    for (String keeper : run.keepers()) {
+      assertThat(model(run.lastRound(), new VerifiedModels(workers.cache(keeper))))
+          .as(keeper)
+          .isEqualTo(expected);
+    }
+  }
+
+  private float[] model(int round, VerifiedModels store) throws InterruptedException {
+    return Lineage.replay(log, run, round, Optional.empty(), Lineage.Updates.ALL, 1, store)
+        .model()
+        .parameters();
   }
 
   private void checkThatRestartsWriteNothing() {

@@ -7,6 +7,7 @@ import io.coppice.agent.DeviceLink;
 import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.SharedDevice;
 import io.coppice.agent.Workload;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
 import io.coppice.data.Dataset;
@@ -156,7 +157,18 @@ final class Workers {
     Terms terms = Terms.TRIAL.with(Terms.Listed.of(partners.known(), 3, List.of()));
     var identity = new KeeperIdentity(name, partners.key(name), ConsentPolicy.of(terms), true);
     return KeeperWork.of(
-        events, run, identity, disk.resolve(name), meters, () -> Instant.ofEpochMilli(log.now));
+        events,
+        run,
+        identity,
+        disk.resolve(name),
+        new VerifiedModels(cache(name)),
+        meters,
+        () -> Instant.ofEpochMilli(log.now));
+  }
+
+  /** Where a keeper stores the models that it has verified. */
+  Path cache(String keeper) {
+    return disk.resolve(keeper + "-cache");
   }
 
   private Work agent(String name, EventLog events) {

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ExecutionException;
@@ -20,6 +21,9 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.DoubleAdder;
+import java.util.function.DoubleConsumer;
 
 /** Recomputes the aggregates of a run, round by round and all partitions in parallel. */
 final class AggregateVerifier implements AutoCloseable {
@@ -63,12 +67,17 @@ final class AggregateVerifier implements AutoCloseable {
    * Verifies a round.
    *
    * @param sumsAgain false takes the values of the aggregates on trust, and reads no updates
+   * @param progress receives the share that is done, every second and in the calling thread
    * @throws Pending if an aggregate is not in the log yet
    * @throws Violation at the first wrong record, lowest partition first
    */
-  Aggregates verify(RoundEvidence round, boolean sumsAgain) throws InterruptedException {
+  Aggregates verify(RoundEvidence round, boolean sumsAgain, DoubleConsumer progress)
+      throws InterruptedException {
+    DoubleAdder summed = new DoubleAdder();
     List<Future<PartitionVerifier.Part>> running =
-        partitions.stream().map(p -> pool.submit(() -> p.verify(round, sumsAgain))).toList();
+        partitions.stream()
+            .map(p -> pool.submit(() -> p.verify(round, sumsAgain, summed::add)))
+            .toList();
     List<AggregateShard> shards = new ArrayList<>();
     List<OptionalLong> firstOffsets = new ArrayList<>();
     long bytes = 0;
@@ -76,7 +85,8 @@ final class AggregateVerifier implements AutoCloseable {
     RuntimeException failure = null;
     for (Future<PartitionVerifier.Part> part : running) {
       try {
-        PartitionVerifier.Part done = part.get();
+        PartitionVerifier.Part done =
+            await(part, () -> progress.accept(summed.sum() / partitions.size()));
         shards.addAll(done.aggregates());
         firstOffsets.add(done.firstOffset());
         bytes += done.updateBytes();
@@ -91,6 +101,29 @@ final class AggregateVerifier implements AutoCloseable {
     shards.sort(
         Comparator.comparing(AggregateShard::getKind).thenComparing(AggregateShard::getShard));
     return new Aggregates(shards, bytes, firstOffsets, voided);
+  }
+
+  private static <T> T await(Future<T> result, Runnable meanwhile)
+      throws InterruptedException, ExecutionException {
+    while (true) {
+      try {
+        return result.get(1, TimeUnit.SECONDS);
+      } catch (TimeoutException _) {
+        meanwhile.run();
+      }
+    }
+  }
+
+  /** Where the next round's aggregates begin, for each partition. */
+  List<Map<Topic, Long>> positions() {
+    return partitions.stream().map(PartitionVerifier::positions).toList();
+  }
+
+  /** Skips to the {@link #positions} of an earlier pass. */
+  void resume(List<Map<Topic, Long>> positions) {
+    for (int p = 0; p < Math.min(partitions.size(), positions.size()); p++) {
+      partitions.get(p).resume(positions.get(p));
+    }
   }
 
   /**

@@ -39,14 +39,18 @@ public final class Lineage {
       List<RoundValidated> scores,
       Optional<long[]> sum) {}
 
-  /** Which updates a replay of a private run downloads and sums again. */
+  /** Which updates a replay downloads and sums again. */
   public enum Updates {
     ALL,
     /**
      * Only the updates whose result no keeper has confirmed. Keepers verify and sign the model that
-     * each round starts from, so only the last closed round is unconfirmed.
+     * each round starts from, so only the last closed round is unconfirmed. In an open run, that is
+     * all of them.
      */
-    UNCONFIRMED
+    UNCONFIRMED,
+
+    /** None, so the operator is trusted for the sums. A private run treats it as {@link #ALL}. */
+    NONE
   }
 
   private Lineage() {}
@@ -57,14 +61,15 @@ public final class Lineage {
    *
    * @param earlier the definition that the caller has checked; a relay could swap it later
    */
-  public static Optional<String> fault(EventLog log, TrainingPlan run, TrainingPlan earlier)
+  public static Optional<String> fault(
+      EventLog log, TrainingPlan run, TrainingPlan earlier, VerifiedModels store)
       throws InterruptedException {
     Optional<String> untrusted = untrusted(run, earlier);
     if (untrusted.isPresent()) {
       return untrusted;
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return check(evidence, run, earlier, Updates.ALL, 1).map(why -> sentence(run, why));
+      return check(evidence, run, earlier, Updates.ALL, 1, store).map(why -> sentence(run, why));
     } catch (Violation found) {
       return Optional.of(found.what());
     }
@@ -119,7 +124,13 @@ public final class Lineage {
     for (String id : run.lineage(source.runs()).stream().skip(1).toList()) {
       Optional<TrainingPlan> earlier = source.find(Optional.of(id)).flatMap(TrainingPlans::of);
       if (earlier.isEmpty()
-          || check(source, oldest, earlier.get(), Updates.ALL, RunVerifier.Options.DEFAULT_THREADS)
+          || check(
+                  source,
+                  oldest,
+                  earlier.get(),
+                  Updates.ALL,
+                  RunVerifier.Options.DEFAULT_THREADS,
+                  VerifiedModels.NONE)
               .isPresent()) {
         return Optional.of(
             "The initial weights of %s are not verified, because run %s is archived, damaged or missing."
@@ -161,7 +172,7 @@ public final class Lineage {
     String result =
         earlier.isEmpty()
             ? "not checked: that run is not here"
-            : check(source, run, earlier.get(), Updates.ALL, threads)
+            : check(source, run, earlier.get(), Updates.ALL, threads, VerifiedModels.NONE)
                 .map(why -> "not fully checked: " + why)
                 .orElse("verified");
     return Optional.of(
@@ -176,14 +187,20 @@ public final class Lineage {
    * @throws Violation if the link is wrong
    */
   public static Optional<String> check(
-      EvidenceSource source, TrainingPlan run, TrainingPlan earlier, Updates updates, int threads)
+      EvidenceSource source,
+      TrainingPlan run,
+      TrainingPlan earlier,
+      Updates updates,
+      int threads,
+      VerifiedModels store)
       throws InterruptedException {
     ModelDefinition claimed = run.definition().getModel();
     EarlierRound from = claimed.getFrom();
     try {
       checkRound(source, earlier, from);
       Optional<String> seal = Optional.of(Digests.hex(from.getDigest()));
-      RunModel trained = replay(source, earlier, from.getRound(), seal, updates, threads).model();
+      RunModel trained =
+          replay(source, earlier, from.getRound(), seal, updates, threads, store).model();
       float[] weights = ContinuedModel.parameters(earlier, trained, run.definition());
       int classes = run.definition().getArchitecture().getClasses();
       checkArgument(
@@ -244,20 +261,53 @@ public final class Lineage {
       Updates updates,
       int threads)
       throws InterruptedException {
+    return replay(source, run, round, seal, updates, threads, VerifiedModels.NONE);
+  }
+
+  /**
+   * Replays only the rounds that the store lacks, and adds them to it. If a stored model does not
+   * fit the log, the run is replayed from its start.
+   */
+  public static Replay replay(
+      EvidenceSource source,
+      TrainingPlan run,
+      int round,
+      Optional<String> seal,
+      Updates updates,
+      int threads,
+      VerifiedModels store)
+      throws InterruptedException {
     boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
     boolean isConfirmed = relies && closed(source, run, round + 1).isPresent();
-    try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
-      if (relies && !run.mayLackKeepers()) { // no keeper signs a dropped round
-        pass.trustSumsBefore(isConfirmed ? Integer.MAX_VALUE : round);
+    boolean trustsOperator = updates == Updates.NONE && !run.isPrivate();
+    // A run that may lack keepers can drop a round, which none of them signs.
+    boolean mayTrust = trustsOperator || (relies && !run.mayLackKeepers());
+    boolean sumsLast = mayTrust && !trustsOperator && !isConfirmed;
+    VerifiedModels.Past past =
+        store.find(source, run, sumsLast ? round - 1 : round, round, mayTrust);
+    while (true) {
+      try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
+        if (mayTrust) {
+          pass.trustSumsBefore(sumsLast ? round : Integer.MAX_VALUE);
+        }
+        pass.resume(store, past);
+        Replay replay =
+            new Replay(pass.modelAfter(round), pass.growingSums(), pass.scores(), pass.lastSum());
+        if (isConfirmed || trustsOperator) {
+          pass.confirm(isConfirmed);
+        }
+        return replay;
+      } catch (Pending missing) {
+        // A mask may come late, and a replay from the start would miss it, too.
+        if (past.isEmpty() || missing.otherwise().topic() == Topic.MASKS) {
+          throw missing.otherwise();
+        }
+      } catch (Violation | UnreadableLogException found) {
+        if (past.isEmpty()) {
+          throw found;
+        }
       }
-      Replay replay =
-          new Replay(pass.modelAfter(round), pass.growingSums(), pass.scores(), pass.lastSum());
-      if (isConfirmed) {
-        pass.verifyBefore(round + 2); // the next round has the signatures
-      }
-      return replay;
-    } catch (Pending missing) {
-      throw missing.otherwise();
+      past = VerifiedModels.Past.NONE;
     }
   }
 }

@@ -57,10 +57,24 @@ final class MaskVerifier implements AutoCloseable {
    * @throws IllegalArgumentException if this version does not know the run's policy
    */
   void readInitial(float[] parameters) {
+    skipInitial();
+    compare(policy.initialMask(run, parameters), "policy " + policy.name() + " starts with");
+  }
+
+  /** Reads the first mask, without comparing it with the definition. */
+  void skipInitial() {
     policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     decider = policy.begin(run);
     read(run.firstRound(), MaskOrigin.INITIAL);
-    compare(policy.initialMask(run, parameters), "policy " + policy.name() + " starts with");
+  }
+
+  /** Reads the mask that follows a round, as in {@link #read}. */
+  void readAfter(int round) {
+    read(
+        round + 1,
+        TrainingPlan.isInitialPruning(round)
+            ? MaskOrigin.INITIAL_PRUNING
+            : MaskOrigin.RECONFIGURATION);
   }
 
   /**

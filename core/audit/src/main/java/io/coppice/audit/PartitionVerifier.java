@@ -29,6 +29,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.DoubleConsumer;
 
 /**
  * Recomputes the aggregates of one partition, round by round. Each aggregate names the updates in
@@ -57,6 +58,9 @@ final class PartitionVerifier implements AutoCloseable {
   /** False once the updates of a round were skipped. */
   private boolean fromStart = true;
 
+  /** The offset after the last aggregate that was read, by topic. */
+  private final Map<Topic, Long> positions = new EnumMap<>(Topic.class);
+
   private final Map<Topic, PeekingCursor> cursors = new EnumMap<>(Topic.class);
   private final ShardValues values = new ShardValues();
 
@@ -80,10 +84,11 @@ final class PartitionVerifier implements AutoCloseable {
    * Verifies a round's records in the partition.
    *
    * @param sumsAgain false takes the values of the aggregates on trust, and reads no updates
+   * @param progress receives the share of each update that is summed
    * @throws Pending if an aggregate is not in the log yet
    * @throws Violation at the first wrong record
    */
-  Part verify(RoundEvidence round, boolean sumsAgain) {
+  Part verify(RoundEvidence round, boolean sumsAgain, DoubleConsumer progress) {
     squares.clear();
     List<Recomputed> found = read(Topic.AGGREGATES, ShardKind.DELTA, round);
     OptionalLong firstOffset = found.stream().mapToLong(f -> f.record.offset()).findFirst();
@@ -93,7 +98,7 @@ final class PartitionVerifier implements AutoCloseable {
       fromStart = false;
       return new Part(shards, 0, firstOffset, 0);
     }
-    long bytes = sum(round, found);
+    long bytes = sum(round, found, progress);
     for (Recomputed aggregate : found) {
       compare(round, aggregate);
     }
@@ -130,7 +135,22 @@ final class PartitionVerifier implements AutoCloseable {
   /** The cursor of a topic, which is opened at its first use. */
   private PeekingCursor cursor(Topic topic) {
     return cursors.computeIfAbsent(
-        topic, _ -> new PeekingCursor(source.read(run, topic, partition)));
+        topic,
+        _ ->
+            new PeekingCursor(
+                positions.containsKey(topic)
+                    ? source.readFrom(run, topic, partition, positions.get(topic))
+                    : source.read(run, topic, partition)));
+  }
+
+  Map<Topic, Long> positions() {
+    return Map.copyOf(positions);
+  }
+
+  /** Skips to the {@link #positions} of an earlier pass. Call it before anything is read. */
+  void resume(Map<Topic, Long> earlier) {
+    positions.putAll(earlier);
+    fromStart = false;
   }
 
   // Aggregates
@@ -155,6 +175,7 @@ final class PartitionVerifier implements AutoCloseable {
       ShardSum sum = ShardSum.of(kind, aggregate.getValueCount(), run.encoding(kind, own.get(i)));
       found.add(new Recomputed(next.get(), aggregate, contributions, sum));
       cursor(topic).next();
+      positions.put(topic, next.get().offset() + 1);
     }
     return found;
   }
@@ -202,6 +223,7 @@ final class PartitionVerifier implements AutoCloseable {
           Topic.SUMMANDS, partition, "The summands of %s are missing.", record.position());
     }
     LogRecord listed = cursor(Topic.SUMMANDS).next().orElseThrow();
+    positions.put(Topic.SUMMANDS, listed.offset() + 1);
     Summands list = PeekingCursor.value(listed, Summands.class);
     if (!ContentDigest.of(list).equals(aggregate.getSummandsDigest())
         || !list.getRunId().equals(run.id())
@@ -228,7 +250,7 @@ final class PartitionVerifier implements AutoCloseable {
 
   // Updates
 
-  private long sum(RoundEvidence round, List<Recomputed> found) {
+  private long sum(RoundEvidence round, List<Recomputed> found, DoubleConsumer progress) {
     TreeMap<Long, Summand> wanted = new TreeMap<>();
     for (Recomputed aggregate : found) {
       for (Contribution contribution : aggregate.contributions) {
@@ -244,6 +266,7 @@ final class PartitionVerifier implements AutoCloseable {
     long bytes = 0;
     for (Summand summand : wanted.values()) {
       bytes += add(update(summand), summand, round);
+      progress.accept(1.0 / wanted.size());
     }
     return bytes;
   }

@@ -7,6 +7,7 @@ import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
+import io.coppice.protocol.log.Progress;
 import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.RunModel;
@@ -19,7 +20,6 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunFinished;
@@ -33,6 +33,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
+import java.util.function.DoubleConsumer;
 
 /**
  * Replays a run from its first record and checks every record: the ledger, who was asked, counted
@@ -109,7 +110,7 @@ public final class RunVerifier {
     Optional<Diagnostic> growingSums = Optional.empty();
     try {
       List<PeekingCursor> partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
-      try (Pass pass = new Pass(partitions)) {
+      try (Pass pass = new Pass(partitions, /* comparesModels= */ true)) {
         pass.verify();
         growingSums = pass.growingSums();
       }
@@ -151,7 +152,8 @@ public final class RunVerifier {
   static Pass withoutCheckpoints(
       EvidenceSource source, TrainingPlan run, Optional<String> seal, int threads) {
     Options options = new Options(OptionalInt.empty(), seal, threads);
-    return new RunVerifier(source, run, options, _ -> {}).new Pass(List.of());
+    return new RunVerifier(source, run, options, _ -> {})
+    .new Pass(List.of(), /* comparesModels= */ false);
   }
 
   /** One pass over the log. */
@@ -163,7 +165,26 @@ public final class RunVerifier {
     private final CheckpointVerifier checkpoints;
     private final ModelFold fold;
 
+    private final boolean comparesModels;
+
+    /** Null between rounds, because it holds several copies of the model. */
     private FoldedRound folded;
+
+    private long[] lastSum;
+
+    /** Caches {@link #start()}; null if the model has changed. */
+    private ByteBuffer start;
+
+    private VerifiedModels store = VerifiedModels.NONE;
+
+    /** As in {@link VerifiedModels.Past#summed}. */
+    private Map<ByteBuffer, ByteBuffer> summedBefore = Map.of();
+
+    /** Whether any sum so far was taken on trust. */
+    private boolean hasTrusted;
+
+    /** Receives the share of the current round that is done. */
+    private DoubleConsumer progress = _ -> {};
 
     /** The digest of the last round's aggregates, which the next round must name. */
     private ByteBuffer aggregatesDigest = ByteBuffer.allocate(0);
@@ -171,7 +192,7 @@ public final class RunVerifier {
     /** The digest of the last round's deltas, without importance; null before the first round. */
     private ByteBuffer deltasDigest;
 
-    /** Aggregates of the last round whose sum was out of range. */
+    /** Aggregates of the last round whose sum was out of range; -1 if it was not summed. */
     private int voided;
 
     /** The first round whose sums are recomputed. Earlier sums are taken on trust. */
@@ -180,12 +201,14 @@ public final class RunVerifier {
     /**
      * @param partitions of the checkpoints; empty to verify none
      */
-    Pass(List<PeekingCursor> partitions) {
+    Pass(List<PeekingCursor> partitions, boolean comparesModels) {
+      this.comparesModels = comparesModels;
       this.checkpoints = new CheckpointVerifier(run, partitions);
       this.fold = new ModelFold(run, FoldDetail.DECISIONS, round -> folded = round);
     }
 
     void verify() throws InterruptedException {
+      showProgressUpTo(Math.min(lastWanted(), run.lastRound()));
       Optional<ClosedRound> next = ledger.next();
       while (next.isPresent() && next.get().round() <= lastWanted()) {
         ClosedRound round = next.get();
@@ -207,23 +230,110 @@ public final class RunVerifier {
      * call stopped.
      */
     void verifyBefore(int round) throws InterruptedException {
+      showProgressUpTo(round - 1);
       while (lastRound < round - 1) {
-        verify(ledger.next().orElseThrow(() -> cutOff("round " + round + " is open")));
+        verify(nextRound());
+        store.write(run, lastRound, head, hasTrusted, this::snapshot);
       }
       if (round == run.firstRound() && masks.published() == null) {
         begin();
       }
     }
 
+    private ClosedRound nextRound() {
+      return ledger
+          .next()
+          .orElseThrow(() -> cutOff("round " + (lastRound + 1) + " must be closed"));
+    }
+
+    private void showProgressUpTo(int last) {
+      int before = lastRound;
+      String what = last == before + 1 ? "round " + last + " of run " : "run ";
+      Progress rounds =
+          new Progress(
+              "Verifying " + what + run.id(),
+              last - before,
+              source::tellProgress,
+              System::nanoTime);
+      progress = share -> rounds.checked(lastRound - before + share);
+    }
+
     /**
-     * Reads no updates before this round. Only for private runs, whose keepers have summed them.
+     * Skips what earlier passes have verified, and stores each further round. Call it before
+     * anything is verified. The ledger and all signatures are still checked from the start.
      */
+    void resume(VerifiedModels models, VerifiedModels.Past known) {
+      store = models;
+      summedBefore = known.summed();
+      known.snapshot().ifPresent(this::skipTo);
+    }
+
+    private void skipTo(VerifiedModels.Snapshot snapshot) {
+      VerifiedModels.State state = snapshot.state();
+      masks.skipInitial();
+      while (lastRound < state.round()) {
+        ClosedRound round = nextRound();
+        checkMask(round);
+        contributions(round);
+        lastRound = round.round();
+        reached(round.closed().getDigest());
+        if (run.newMaskAfter(lastRound)) {
+          masks.readAfter(lastRound);
+        }
+      }
+      if (!head.equals(state.head()) || !masks.published().getDigest().equals(state.mask())) {
+        throw missingInLedger(
+            "Round %d or its next mask has changed since it was verified.", lastRound);
+      }
+      hasTrusted = state.hasTrusted();
+      aggregatesDigest = state.aggregates();
+      deltasDigest = state.deltas();
+      voided = state.voided();
+      scores.addAll(snapshot.scores());
+      sums.resume(state.positions());
+      fold.onMask(masks.published());
+      fold.restore(lastRound + 1, masks.published().getVersion(), snapshot.checkpoint());
+      fold.restoreGrowth(state.growth());
+    }
+
+    private VerifiedModels.Snapshot snapshot() {
+      var state =
+          new VerifiedModels.State(
+              lastRound,
+              head,
+              hasTrusted,
+              masks.published().getDigest(),
+              aggregatesDigest,
+              deltasDigest,
+              voided,
+              sums.positions(),
+              fold.growth());
+      return new VerifiedModels.Snapshot(state, scores, fold.checkpoint());
+    }
+
+    /**
+     * Checks that the next round or the run's end names the aggregates so far. In a private run,
+     * that round's agents and keepers have thereby signed the model. This ends the pass.
+     *
+     * @param needsRound whether the next round must be closed
+     */
+    void confirm(boolean needsRound) {
+      Optional<ClosedRound> next = needsRound ? Optional.of(nextRound()) : ledger.next();
+      if (next.isPresent()) {
+        checkCommitments(next.get());
+        checkStarts(next.get(), contributions(next.get()));
+      } else if (ledger.finished() != null) {
+        checkLastAggregates();
+      }
+    }
+
+    /** Takes the sums before this round on trust, and reads none of their updates. */
     void trustSumsBefore(int round) {
       summedFrom = round;
     }
 
     Optional<long[]> lastSum() {
-      return Optional.ofNullable(folded).map(FoldedRound::sum);
+      return Optional.ofNullable(lastSum);
     }
 
     /** Returns the validation scores of the rounds that are folded so far. */
@@ -243,7 +353,10 @@ public final class RunVerifier {
 
     /** Digest of the next round's start model, as agents of private runs sign it. */
     ByteBuffer start() {
-      return StartModel.digest(masks.published(), fold.parameters());
+      if (start == null) {
+        start = StartModel.digest(masks.published(), fold.parameters());
+      }
+      return start;
     }
 
     private int lastWanted() {
@@ -272,17 +385,12 @@ public final class RunVerifier {
           || closed.getImportanceShards() != shape.importanceShards()) {
         throw round.violation("deltaShards", "The numbers of shards do not fit the mask.");
       }
-      Map<String, UpdateSubmitted> contributed =
-          submissions.verify(round, new Admission(run, masks.published(), round.round()));
+      Map<String, UpdateSubmitted> contributed = contributions(round);
       double density = masks.published().getDensity();
       int decidedBefore = masksDecided;
       long shardsBefore = checkpointShards;
       checkStarts(round, contributed);
-      Aggregates summed =
-          sums.verify(RoundEvidence.of(round, shape, contributed), round.round() >= summedFrom);
-      sums.checkFactors(round);
-      aggregatesDigest = summed.digest();
-      voided = summed.voided();
+      Aggregates summed = aggregates(round, RoundEvidence.of(round, shape, contributed));
       if (run.hasDifferentialPrivacy() && voided == 0 && closed.getDropped() == null) {
         noise.add(run, closed, summed.shards());
       }
@@ -294,6 +402,32 @@ public final class RunVerifier {
       closed.getContributors().forEach(c -> signedPast.addUpdate(contributed.get(c.getAgentId())));
       Double newDensity = masksDecided > decidedBefore ? masks.published().getDensity() : null;
       account(round, summed, density, newDensity, Math.toIntExact(checkpointShards - shardsBefore));
+      lastSum = folded.sum();
+      folded = null;
+      start = null;
+      progress.accept(0);
+    }
+
+    private Map<String, UpdateSubmitted> contributions(ClosedRound round) {
+      return submissions.verify(round, new Admission(run, masks.published(), round.round()));
+    }
+
+    /** Reads a round's aggregates, and recomputes them unless they are known or trusted. */
+    private Aggregates aggregates(ClosedRound round, RoundEvidence evidence)
+        throws InterruptedException {
+      ByteBuffer known = summedBefore.get(round.closed().getDigest());
+      boolean sumsAgain = known == null && round.round() >= summedFrom;
+      Aggregates found = sums.verify(evidence, sumsAgain, progress);
+      aggregatesDigest = found.digest();
+      voided = sumsAgain ? found.voided() : -1;
+      if (sumsAgain) {
+        sums.checkFactors(round);
+      } else if (known == null) {
+        hasTrusted = true;
+      } else if (!known.equals(aggregatesDigest)) {
+        throw round.violation("", "The round's aggregates have changed since they were verified.");
+      }
+      return found;
     }
 
     private void begin() {
@@ -304,7 +438,7 @@ public final class RunVerifier {
       compareModel(run.firstRound());
     }
 
-    private void checkCommitments(ClosedRound round) {
+    private void checkMask(ClosedRound round) {
       RoundClosed closed = round.closed();
       if (closed.getMaskVersion() != masks.published().getVersion()) {
         throw round.violation(
@@ -316,6 +450,11 @@ public final class RunVerifier {
       if (!closed.getMaskDigest().equals(masks.published().getDigest())) {
         throw round.violation("maskDigest", "This is not the digest of the mask in force.");
       }
+    }
+
+    private void checkCommitments(ClosedRound round) {
+      checkMask(round);
+      RoundClosed closed = round.closed();
       if (!closed.getAggregatesDigest().equals(aggregatesDigest)) {
         throw round.violation(
             "aggregatesDigest", "The digest does not match the previous round's aggregates.");
@@ -325,7 +464,7 @@ public final class RunVerifier {
         throw round.violation(
             "deltasDigest", "The digest does not match the previous round's deltas.");
       }
-      if (lastRound >= summedFrom && closed.getVoided() != voided) {
+      if (voided >= 0 && closed.getVoided() != voided) {
         throw round.violation(
             "voided",
             "The entry says %d, but in the previous round %d sums were out of range.",
@@ -342,10 +481,10 @@ public final class RunVerifier {
       if (!run.isPrivate()) {
         return;
       }
-      ByteBuffer start = start();
+
       for (Contributor contributor : round.closed().getContributors()) {
         String agentId = contributor.getAgentId();
-        if (!contributed.get(agentId).getBlinding().getStart().equals(start)) {
+        if (!contributed.get(agentId).getBlinding().getStart().equals(start())) {
           throw round.violation(
               "contributors", "Agent " + agentId + " did not start from the model in the log.");
         }
@@ -354,7 +493,6 @@ public final class RunVerifier {
 
     private void fold(
         RoundClosed closed, Map<String, UpdateSubmitted> contributed, List<AggregateShard> shards) {
-      folded = null;
       contributed.values().forEach(fold::onSubmission);
       fold.onClosed(closed);
       shards.forEach(fold::onAggregate);
@@ -371,7 +509,7 @@ public final class RunVerifier {
       }
       boolean initial = RunDefinition.isInitialPruning(round.round());
       int effective = round.round() + 1;
-      masks.read(effective, initial ? MaskOrigin.INITIAL_PRUNING : MaskOrigin.RECONFIGURATION);
+      masks.readAfter(round.round());
       masks.verifyCost(folded);
       if (initial) {
         UpdateSubmitted proposal = contributed.values().iterator().next();
@@ -389,6 +527,9 @@ public final class RunVerifier {
      * also remembers the model, because agents may have started from a deleted checkpoint.
      */
     private void compareModel(int round) {
+      if (!comparesModels) {
+        return;
+      }
       float[] model = fold.checkpoint();
       checkpointShards += checkpoints.verify(round, fold.maskVersion(), model);
       if (!run.isPrivate()) {
@@ -404,12 +545,7 @@ public final class RunVerifier {
         checkNotCutOff();
         return;
       }
-      if (!end.getAggregatesDigest().equals(aggregatesDigest)) {
-        throw Violation.at(
-            ledger.finishedRecord(),
-            "aggregatesDigest",
-            "The digest does not match the last round's aggregates.");
-      }
+      checkLastAggregates();
       if (masks.published() == null && masks.hasNext()) {
         begin(); // the run was finished before its first round
       }
@@ -420,6 +556,15 @@ public final class RunVerifier {
       finished = true;
       earlyEnd = ledger.earlyEnd();
       reached(end.getDigest());
+    }
+
+    private void checkLastAggregates() {
+      if (!ledger.finished().getAggregatesDigest().equals(aggregatesDigest)) {
+        throw Violation.at(
+            ledger.finishedRecord(),
+            "aggregatesDigest",
+            "The digest does not match the last round's aggregates.");
+      }
     }
 
     private void account(

@@ -1,6 +1,7 @@
 package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.audit.VerifiedStatistics;
 import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
@@ -115,6 +116,11 @@ public final class ConsentPolicy {
   /** The state as of now, without the privacy budget. */
   public ConsentState state() {
     return store.read();
+  }
+
+  /** The owner's cache of verified models. Without a directory, it stores nothing. */
+  public VerifiedModels verifiedModels() {
+    return links.models();
   }
 
   public boolean knows(Partner partner) {
@@ -377,7 +383,7 @@ public final class ConsentPolicy {
       Optional<String> fault =
           state.terms().reliesOnOthers(run)
               ? Lineage.faultOfLedger(log, run, earlier.get())
-              : Lineage.fault(log, run, earlier.get());
+              : Lineage.fault(log, run, earlier.get(), verifiedModels());
       List<String> series = earlier.get().lineage(log.runs());
       boolean isPublic =
           TrainingPlans.find(log, Optional.of(series.getLast()))

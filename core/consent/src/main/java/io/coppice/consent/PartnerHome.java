@@ -14,6 +14,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
@@ -448,6 +449,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public Path keeperDirectory() {
     return subdirectory("keeper");
+  }
+
+  /** The cache of the models that this partner has verified. */
+  public VerifiedModels verifiedModels() {
+    return new VerifiedModels(file("verified-cache"));
   }
 
   public Path subdirectory(String name) {

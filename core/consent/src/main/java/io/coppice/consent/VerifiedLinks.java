@@ -1,6 +1,7 @@
 package io.coppice.consent;
 
 import io.coppice.audit.Lineage;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.audit.Violation;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -75,10 +76,15 @@ public final class VerifiedLinks {
     return holds;
   }
 
-  private static Verdict check(EventLog log, TrainingPlan run, TrainingPlan earlier)
+  VerifiedModels models() {
+    return home.map(PartnerHome::verifiedModels).orElse(VerifiedModels.NONE);
+  }
+
+  private Verdict check(EventLog log, TrainingPlan run, TrainingPlan earlier)
       throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1).isEmpty()
+      return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1, models())
+              .isEmpty()
           ? Verdict.HOLDS
           : Verdict.GAP;
     } catch (Violation _) {

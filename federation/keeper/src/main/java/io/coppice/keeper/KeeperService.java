@@ -62,7 +62,13 @@ public final class KeeperService extends RunService {
             () ->
                 plan.isPresent()
                     ? new RunUnblinder(
-                        log, plan.get(), identity, file, meters, InstantSource.system())
+                        log,
+                        plan.get(),
+                        identity,
+                        file,
+                        identity.consent().verifiedModels(),
+                        meters,
+                        InstantSource.system())
                     : new DefinitionRefusal(identity.in(log, run)),
             failures));
   }

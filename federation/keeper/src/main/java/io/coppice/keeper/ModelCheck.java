@@ -1,6 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.TrainingPlan;
@@ -20,13 +21,14 @@ final class ModelCheck implements AutoCloseable {
   /** The log is verified up to the start of this round. */
   private int verifiedBefore = Integer.MIN_VALUE;
 
-  ModelCheck(EventLog log, TrainingPlan run, ModelFold fold, boolean verifies) {
+  ModelCheck(
+      EventLog log, TrainingPlan run, ModelFold fold, boolean verifies, VerifiedModels store) {
     this.run = run;
     this.fold = fold;
-    this.verifier = verifies ? new LiveVerifier(log, run) : null;
+    this.verifier = verifies ? new LiveVerifier(log, run, store, /* sumsAgain= */ true) : null;
   }
 
-  /** Whether the fold has the weights and the mask that a round starts from. */
+  /** Whether the log has the aggregates and the mask that a round starts from. */
   boolean isAtStartOf(int round) {
     return fold.hasModel()
         && fold.nextRound() == round
@@ -43,6 +45,13 @@ final class ModelCheck implements AutoCloseable {
     Optional<String> violation = verifier.verifyBefore(round);
     verifiedBefore = round;
     return violation;
+  }
+
+  /** Whether a stored model was used. If so, the log is verified again from its start. */
+  boolean startsOver() {
+    boolean startsOver = verifier != null && verifier.forgetStoredModel();
+    verifiedBefore = startsOver ? Integer.MIN_VALUE : verifiedBefore;
+    return startsOver;
   }
 
   /** The digest of the next round's start model, as agents sign it. */

@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.audit.VerifiedModels;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
 import io.coppice.protocol.ledger.LedgerEvent;
@@ -52,6 +53,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   private final TrainingPlan run;
   private final KeeperIdentity identity;
   private final Path file;
+  private final VerifiedModels verified;
   private final Meters meters;
   private final InstantSource clock;
   private final RoundChecks checks;
@@ -74,18 +76,21 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   /**
    * @param file the keeper's memory of this run
+   * @param verified only saves downloads, and has no say in which rounds were answered
    */
   RunUnblinder(
       EventLog log,
       TrainingPlan run,
       KeeperIdentity identity,
       Path file,
+      VerifiedModels verified,
       Meters meters,
       InstantSource clock) {
     this.log = log;
     this.run = run;
     this.identity = identity;
     this.file = file;
+    this.verified = verified;
     this.meters = meters;
     this.clock = clock;
     this.checks = new RoundChecks(run, identity.consent()::knows);
@@ -100,9 +105,12 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   @Override
   public void run() {
+    // The verifier has its own model, so the follower needs none.
+    FoldDetail detail = identity.verifies() ? FoldDetail.POSITION : FoldDetail.MODEL;
     try (TransactionalWriter openWriter = identity.in(log, run).openWriter();
-        RunFollower openFollower = new RunFollower(log, run, FoldDetail.MODEL, this);
-        ModelCheck openModel = new ModelCheck(log, run, openFollower.fold(), identity.verifies())) {
+        RunFollower openFollower = new RunFollower(log, run, detail, this);
+        ModelCheck openModel =
+            new ModelCheck(log, run, openFollower.fold(), identity.verifies(), verified)) {
       writer = openWriter;
       follower = openFollower;
       model = openModel;
@@ -275,6 +283,11 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       return;
     }
     Optional<String> fault = checks.refusal(named, updates, duty.roundKeepers(), model.start());
+    if (fault.isPresent() && model.startsOver()) {
+      submissions.close(); // the next attempt must find the same submissions
+      submissions = null;
+      return;
+    }
     if (fault.isPresent()) {
       refuse(AbsenceReason.LOG, named.getRound(), fault.get());
       return;

@@ -89,6 +89,7 @@ public final class PartnerNode implements AutoCloseable {
   private final EventLog log;
   private final AgentService agent;
   private final KeeperService keeper;
+  private final RoundVerifiers verifiers;
 
   /** The owner's data files; empty if the partner has a {@link Trainer} instead. */
   private final Optional<OwnFiles> files;
@@ -407,12 +408,13 @@ public final class PartnerNode implements AutoCloseable {
     AgentIdentity identity =
         new AgentIdentity(Voucher.agentOf(home.partner()), AgentKey.in(home.keyFile()), consent);
     agent = new AgentService(log, identity, List.of(), workload, setup.device(), meters);
+    verifiers = new RoundVerifiers(log, home, agent, meters);
   }
 
   private void takePart() {
     noteWithdrawal();
     RelayTransport.of(log.cluster()).onReconnection(owner::mention);
-    RelayTransport.of(log.cluster()).onProgress(owner::detail);
+    RelayTransport.of(log.cluster()).onProgress(owner::progress);
     tasks.every(LOOK, new RunWatcher());
     tasks.every(Duration.ofSeconds(2), new QuestionWatcher());
     tasks.every(LOOK, () -> relay.terms().reportIfChanged(openRuns()));
@@ -429,6 +431,7 @@ public final class PartnerNode implements AutoCloseable {
     relay.terms().reportAgain(); // a restored relay may have outdated privacy terms
     keeper.startOver();
     agent.startOver();
+    verifiers.startOver();
     isCompared = true;
   }
 
@@ -689,6 +692,7 @@ public final class PartnerNode implements AutoCloseable {
     tasks.close();
     agent.close();
     keeper.close();
+    verifiers.close();
     Failures.closeQuietly(detector, "the rollback detector");
     // Release only once, because a newer node in this directory may be using the transport by now.
     if (!isReleased.getAndSet(true)) {

@@ -201,6 +201,10 @@ class PlantedModelsTest extends CoalitionStory {
 
     TrainingRun hidden = continuation("hidden", "noisy", BACKDOOR);
     hidden.getModel().setFrom(lastRound(run("first")));
+    assertDoubted(hidden, "Run hidden cannot continue from run first");
+    for (Machine partner : List.of(north, west)) {
+      Utils.delete(file(partner, "verified-cache").toFile());
+    }
     assertDoubted(hidden, "run first is archived");
 
     TrainingRun foreign = continuation("foreign", "noisy", BACKDOOR);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
+import io.coppice.audit.VerifiedModels;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.common.model.Mask;
 import io.coppice.console.CommandRun;
@@ -212,6 +213,7 @@ class SeriesTest {
     return Lineage.fault(
         cluster.kafka(),
         run,
-        TrainingPlans.find(cluster.kafka(), Optional.of(earlier)).orElseThrow());
+        TrainingPlans.find(cluster.kafka(), Optional.of(earlier)).orElseThrow(),
+        VerifiedModels.NONE);
   }
 }

@@ -232,10 +232,9 @@ final class FinishedRuns {
     try {
       Origin origin = provenance.trace(run);
       String sums =
-          provenance.isKeeper(run)
-              ? "The common model was recomputed here from the signed updates."
-              : "Not verified here: for the sums, you rely on the signatures of the keepers %s."
-                  .formatted(String.join(", ", run.keepers()));
+          provenance
+              .reliance(run)
+              .orElse("The common model was recomputed here from the signed updates.");
       taker.take(
           view, origin.series(), card.verified(sums + " " + origin.trust().sentence), replay.sum());
     } catch (Provenance.UnverifiedException e) {

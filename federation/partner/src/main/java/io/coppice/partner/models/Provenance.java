@@ -60,8 +60,9 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /**
-   * Recomputes the model after a round from signed records, never from a checkpoint. It does not
-   * check where the initial weights come from; {@link #doubt} does.
+   * Returns the model after a round, from the rounds that this partner has verified, and never from
+   * the operator's checkpoint. Missing rounds are verified now. It does not check where the initial
+   * weights come from; {@link #doubt} does.
    *
    * @param round the round's number, or -1 for the run's initial model
    * @throws Violation if a record is wrong or missing
@@ -70,8 +71,29 @@ public record Provenance(PartnerHome home, EventLog log) {
     // The initial model has no signature of its own, so it is verified through round 0.
     Updates updates = round < 0 ? Updates.UNCONFIRMED : updates(run);
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
-      return Lineage.replay(evidence, run, round, Optional.empty(), updates, 1);
+      return Lineage.replay(
+          evidence,
+          run,
+          round,
+          Optional.empty(),
+          run.isPrivate() ? updates : Updates.NONE,
+          1,
+          home.verifiedModels());
     }
+  }
+
+  /** Says on whom {@link #replay} relies for a run's sums; empty if it recomputes all of them. */
+  public Optional<String> reliance(TrainingPlan run) {
+    if (!run.isPrivate()) {
+      return Optional.of(
+          "Run %s is open, so you rely on the operator for its sums, and for who has trained its weights. 'coppice result' recomputes the sums."
+              .formatted(run.id()));
+    }
+    return isKeeper(run)
+        ? Optional.empty()
+        : Optional.of(
+            "Not verified here: for the sums, you rely on the signatures of the keepers %s."
+                .formatted(String.join(", ", run.keepers())));
   }
 
   Origin trace(TrainingPlan run) throws UnverifiedException, InterruptedException {
@@ -157,7 +179,8 @@ public record Provenance(PartnerHome home, EventLog log) {
       return Trust.NOBODY; // this partner verified the initial weights before it joined
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      if (Lineage.check(evidence, run, earlier, updates(earlier), 1).isEmpty()) {
+      if (Lineage.check(evidence, run, earlier, updates(earlier), 1, home.verifiedModels())
+          .isEmpty()) {
         return Trust.NOBODY;
       }
     } catch (Violation e) {

@@ -15,8 +15,8 @@ public final class VerifiedWeights {
   private VerifiedWeights() {}
 
   /**
-   * Recomputes the parameters after a round from the run's signed records. They are flattened as
-   * described in {@link Trainer}, and pruned ones are zero.
+   * Returns the parameters after a round, as {@link Provenance#replay} verifies them. They are
+   * flattened as described in {@link Trainer}, and pruned ones are zero.
    *
    * @throws UserError if the origin of the run's initial weights cannot be verified
    * @throws Violation if a record is wrong or missing
@@ -25,11 +25,9 @@ public final class VerifiedWeights {
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
-    } else {
-      say.info(
-          "Run %s is open, so you rely on the operator for who has trained its weights.", run.id());
     }
     Lineage.Replay replay = provenance.replay(run, round);
+    provenance.reliance(run).ifPresent(say::info);
     replay.growingSums().ifPresent(warning -> say.accept(warning.about("Run " + run.id())));
     return replay.model().mask().appliedTo(replay.model().parameters());
   }
