@@ -137,7 +137,7 @@ final class CoalitionDefaults {
     }
     TrainingPlan run = TrainingPlan.of(new DefinitionBuilder(draft).build(), 0);
     long bytes =
-        2 * bytes(run, ShardKind.DELTA)
+        2 * run.deltaBytes(run.layout().size())
             + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
     long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
     if (minutes > 1 && run.algorithm().trainsNetwork()) {

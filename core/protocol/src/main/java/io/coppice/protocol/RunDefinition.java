@@ -502,6 +502,21 @@ public class RunDefinition {
     return LogTensors.aggregateEncoding(ofRounds, kind);
   }
 
+  /** The bytes of an agent's delta with so many values, including the precise ones. */
+  public long deltaBytes(int values) {
+    return bytes(encoding(ShardKind.DELTA, 0), encoding(ShardKind.DELTA), values);
+  }
+
+  /** Like {@link #deltaBytes}, for the aggregate. */
+  public long aggregateBytes(int values) {
+    return bytes(TensorEncoding.FLOAT32, aggregateEncoding(ShardKind.DELTA), values);
+  }
+
+  private long bytes(TensorEncoding precise, TensorEncoding usual, int values) {
+    return LogTensors.encoding(precise).bytes(preciseValues)
+        + LogTensors.encoding(usual).bytes(values - preciseValues);
+  }
+
   /** How updates and aggregates are cut. A delta is in {@link DeltaOrder}. */
   public Shards shards(ShardKind kind) {
     return new Shards(definition.getShardValues(), kind == ShardKind.DELTA ? preciseValues : 0);

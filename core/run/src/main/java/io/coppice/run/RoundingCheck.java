@@ -13,7 +13,18 @@ import java.util.Optional;
  * warnings depend on the partner's data, so they must never be published.
  */
 public final class RoundingCheck {
-  private RoundingCheck() {}
+  private final TrainingPlan run;
+
+  // Sums over the rounds so far, so that the tiny steps of a warm-up or of a schedule's end do not
+  // count much.
+  private double updateSquares;
+  private double errorSquares;
+  private int rounds;
+  private boolean hasWarned;
+
+  public RoundingCheck(TrainingPlan run) {
+    this.run = run;
+  }
 
   /**
    * Warns if changes exceed the range, and names the tensor that exceeds it most.
@@ -59,13 +70,12 @@ public final class RoundingCheck {
   }
 
   /**
-   * Warns if the expected rounding error is longer than the update, even after the errors of all
-   * agents are averaged.
+   * Takes the next update. Warns once if the expected rounding errors are longer than the updates,
+   * even after the errors of all agents are averaged.
    *
    * @param delta the changes of the mask's active parameters, in layout order
    */
-  public static Optional<Diagnostic> drowning(
-      TrainingPlan run, int round, Mask mask, float[] delta) {
+  public Optional<Diagnostic> drowning(int round, Mask mask, float[] delta) {
     FixedPoint numbers = FixedPoint.of(run, round, ShardKind.DELTA);
     double perUnit = 1 / numbers.unit();
     double squares = 0;
@@ -80,14 +90,17 @@ public final class RoundingCheck {
         }
       }
     }
-    if (variance <= squares * run.definition().getTrustedKeys().size()) {
+    updateSquares += squares;
+    errorSquares += variance / run.definition().getTrustedKeys().size();
+    rounds++;
+    if (hasWarned || errorSquares <= updateSquares || (rounds == 1 && round < run.lastRound())) {
       return Optional.empty();
     }
+    hasWarned = true;
     return Optional.of(
         Diagnostic.warning(
             "drowned-update",
-            "In round %d of run %s, your update was smaller than its rounding error, which can cost accuracy. Ask the operator for a run with %s.",
-            round,
+            "In run %s, your updates are smaller than their rounding errors, which can cost accuracy. Ask the operator for a run with %s.",
             run.id(),
             numbers.bytesPerValue() == Short.BYTES
                 ? "--set encoding.bits=0, which sends 32 bits per value"

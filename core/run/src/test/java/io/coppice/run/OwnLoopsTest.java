@@ -2,6 +2,7 @@ package io.coppice.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
@@ -21,6 +22,7 @@ import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -102,12 +104,17 @@ class OwnLoopsTest {
   @Test
   void largeStatisticsDoNotHideADrownedUpdate() {
     float[] tiny = {1e-5f, -1e-5f, 0, 0, 100, 0};
-    assertThat(RoundingCheck.drowning(run(), 0, FULL, tiny).orElseThrow().text())
-        .contains("encoding.bits=0");
-    assertThat(RoundingCheck.drowning(run(), 0, FULL, new float[] {2e-3f, 0, 0, 0, 0, 0}))
+    assertThat(drownings(tiny, tiny, tiny)).singleElement().asString().contains("encoding.bits=0");
+    assertThat(drownings(tiny, new float[] {2e-3f, 0, 0, 0, 0, 0}, tiny))
+        .as("a schedule")
         .isEmpty();
     definition.getEncoding().setBits(0);
-    assertThat(RoundingCheck.drowning(run(), 0, FULL, tiny)).isEmpty();
+    assertThat(drownings(tiny, tiny)).isEmpty();
+  }
+
+  private List<Diagnostic> drownings(float[]... updates) {
+    RoundingCheck check = new RoundingCheck(run());
+    return Stream.of(updates).flatMap(update -> check.drowning(0, FULL, update).stream()).toList();
   }
 
   /** Each round changes a weight and the variance by the given amounts; x marks a skipped sum. */

@@ -106,7 +106,7 @@ public record PruningSavings(String title, List<Row> rows, String note) {
     List<RoundProgress> rounds = summed(view);
     for (RoundProgress round : rounds) {
       int number = round.round();
-      long values = bytes(run.encoding(ShardKind.DELTA), values(run, number, view.maskIn(number)));
+      long values = run.deltaBytes(values(run, number, view.maskIn(number)));
       long importance =
           run.uploadsImportanceIn(number)
               ? bytes(run.encoding(ShardKind.IMPORTANCE), run.layout().size())
@@ -140,9 +140,9 @@ public record PruningSavings(String title, List<Row> rows, String note) {
       TrainingPlan run, RoundProgress round, MaskSize mask, long importance, long header) {
     int values = values(run, round.round(), mask);
     int keepers = run.keepers().size();
-    long vector = bytes(run.encoding(ShardKind.DELTA), values) + importance;
+    long vector = run.deltaBytes(values) + importance;
     long up = round.contributors() * (vector + header) + keepers * vector;
-    long aggregate = bytes(run.aggregateEncoding(ShardKind.DELTA), values);
+    long aggregate = run.aggregateBytes(values);
     return new Traffic(up, round.contributors() * aggregate + keepers * (up - 2 * vector - header));
   }
 

@@ -52,28 +52,28 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     List<Integer> lastLengths = run.updateRules().getLastLengths();
     int usualRounds = settings.getRounds() - lastLengths.size();
     double density = isLeast && run.firstRound() < 0 ? 0 : ImportedNetwork.density(settings);
-    double deltas = 0;
+    double deltaBytes = 0;
+    double aggregateBytes = 0;
     double uploads = (double) rounds * run.updateRules().getValidationValues();
     double masks = 1;
     int followed = Math.min(rounds, MAX_FOLLOWED_ROUNDS);
     double repeats = (double) rounds / followed;
     for (int round = 0; round < followed; round++) {
       double active = size - (1 - density) * run.layout().prunableSize();
-      deltas += repeats * (round < usualRounds ? active : lastLengths.get(round - usualRounds));
+      int values = round < usualRounds ? (int) active : lastLengths.get(round - usualRounds);
+      deltaBytes += repeats * run.deltaBytes(values);
+      aggregateBytes += repeats * run.aggregateBytes(values);
       if (run.newMaskAfter(round)) {
         uploads += run.uploadsImportanceIn(round) ? repeats * size : 0;
         density = densityAfter(run, round, density, isLeast);
         masks += repeats;
       }
     }
-    double updates =
-        bytes(run.encoding(ShardKind.DELTA), deltas)
-            + bytes(run.encoding(ShardKind.IMPORTANCE), uploads);
+    double updates = deltaBytes + bytes(run.encoding(ShardKind.IMPORTANCE), uploads);
     double uploadSums = bytes(run.aggregateEncoding(ShardKind.IMPORTANCE), uploads);
     double model = (double) Float.BYTES * size;
     double firstModel = settings.getModel() == null ? 0 : model;
-    double download =
-        firstModel + bytes(run.aggregateEncoding(ShardKind.DELTA), deltas) + masks * (size / 8.0);
+    double download = firstModel + aggregateBytes + masks * (size / 8.0);
 
     double agents = Settings.asked(settings.getParticipation());
     double asked = Math.min(1, agents / settings.getParticipation().getExpectedAgents());

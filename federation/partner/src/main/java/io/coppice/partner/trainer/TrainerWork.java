@@ -2,7 +2,6 @@ package io.coppice.partner.trainer;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.consent.Notifier;
@@ -39,6 +38,7 @@ final class TrainerWork {
   private final TrainerSamples samples;
   private final Notifier say;
   private final long weight;
+  private final RoundingCheck rounding;
 
   /**
    * Each weight's importance for pruning: its scaled squared gradient, summed over the rounds since
@@ -46,15 +46,13 @@ final class TrainerWork {
    */
   private float[] importance;
 
-  /** Whether the owner has been warned that rounding drowns the updates. */
-  private boolean hasDrowned;
-
   TrainerWork(
       TrainingPlan run, Trainer trainer, TrainerSamples samples, int sampleCount, Notifier say) {
     this.run = run;
     this.trainer = trainer;
     this.samples = samples;
     this.say = say;
+    rounding = new RoundingCheck(run);
     weight =
         run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
             ? sampleCount
@@ -216,11 +214,7 @@ final class TrainerWork {
    */
   private void warnOfRange(int round, Mask mask, float[] delta) {
     RoundingCheck.clipping(run, round, mask, delta).ifPresent(say);
-    if (!hasDrowned) {
-      Optional<Diagnostic> warning = RoundingCheck.drowning(run, round, mask, delta);
-      warning.ifPresent(say);
-      hasDrowned = warning.isPresent();
-    }
+    rounding.drowning(round, mask, delta).ifPresent(say);
   }
 
   private void warnOfClipping(int round, long count) {
