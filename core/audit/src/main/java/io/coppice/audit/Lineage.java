@@ -49,8 +49,11 @@ public final class Lineage {
      */
     UNCONFIRMED,
 
-    /** None, so the operator is trusted for the sums. A private run treats it as {@link #ALL}. */
-    NONE
+    /**
+     * Only those of the wanted round, so the operator is trusted for earlier sums. A private run
+     * treats it as {@link #ALL}.
+     */
+    LAST
   }
 
   private Lineage() {}
@@ -279,10 +282,10 @@ public final class Lineage {
       throws InterruptedException {
     boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
     boolean isConfirmed = relies && closed(source, run, round + 1).isPresent();
-    boolean trustsOperator = updates == Updates.NONE && !run.isPrivate();
+    boolean trustsOperator = updates == Updates.LAST && !run.isPrivate();
     // A run that may lack keepers can drop a round, which none of them signs.
     boolean mayTrust = trustsOperator || (relies && !run.mayLackKeepers());
-    boolean sumsLast = mayTrust && !trustsOperator && !isConfirmed;
+    boolean sumsLast = mayTrust && !isConfirmed;
     VerifiedModels.Past past =
         store.find(source, run, sumsLast ? round - 1 : round, round, mayTrust);
     while (true) {
@@ -293,8 +296,8 @@ public final class Lineage {
         pass.resume(store, past);
         Replay replay =
             new Replay(pass.modelAfter(round), pass.growingSums(), pass.scores(), pass.lastSum());
-        if (isConfirmed || trustsOperator) {
-          pass.confirm(isConfirmed);
+        if (isConfirmed) {
+          pass.confirm();
         }
         return replay;
       } catch (Pending missing) {

@@ -312,19 +312,13 @@ public final class RunVerifier {
     }
 
     /**
-     * Checks that the next round or the run's end names the aggregates so far. In a private run,
-     * that round's agents and keepers have thereby signed the model. This ends the pass.
-     *
-     * @param needsRound whether the next round must be closed
+     * Checks that the next round names the aggregates so far, so that its agents and keepers have
+     * signed the model. This ends the pass.
      */
-    void confirm(boolean needsRound) {
-      Optional<ClosedRound> next = needsRound ? Optional.of(nextRound()) : ledger.next();
-      if (next.isPresent()) {
-        checkCommitments(next.get());
-        checkStarts(next.get(), contributions(next.get()));
-      } else if (ledger.finished() != null) {
-        checkLastAggregates();
-      }
+    void confirm() {
+      ClosedRound next = nextRound();
+      checkCommitments(next);
+      checkStarts(next, contributions(next));
     }
 
     /** Takes the sums before this round on trust, and reads none of their updates. */

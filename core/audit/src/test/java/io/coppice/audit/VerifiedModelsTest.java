@@ -14,6 +14,7 @@ import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.io.File;
 import java.io.IOException;
@@ -196,14 +197,16 @@ class VerifiedModelsTest {
   }
 
   @Test
-  void openRunNeedsNoUpdatesButTheAggregatesOfItsSeal() throws Exception {
+  void openRunNeedsOnlyTheUpdatesOfItsLastRound() throws Exception {
     open("fedavg-open");
     Lineage.Replay expected = uncached(last);
-    log.all(Topic.UPDATES).forEach(log::remove);
+    log.all(Topic.UPDATES).stream()
+        .filter(record -> ((UpdateShard) record.value()).getRound() < last)
+        .forEach(log::remove);
     MemoryEvidence genuine = log.copy();
     forgeSum(last);
-    assertThatThrownBy(() -> replay(last, Updates.NONE)).isInstanceOf(Violation.class);
+    assertThatThrownBy(() -> replay(last, Updates.LAST)).isInstanceOf(Violation.class);
     log = genuine;
-    assertSame(replay(last, Updates.NONE), expected);
+    assertSame(replay(last, Updates.LAST), expected);
   }
 }

@@ -88,7 +88,7 @@ final class RoundVerifiers extends RunService {
       }
     }
 
-    /** A run that the owner has not accepted must cost neither traffic nor memory. */
+    /** A run that the owner has not accepted must cost no download of a model. */
     private boolean takesPart() {
       EdgeAgent.Phase phase = agent.phases().get(run.id());
       return phase == EdgeAgent.Phase.TRAINING || phase == EdgeAgent.Phase.WAITING_FOR_ROUND;

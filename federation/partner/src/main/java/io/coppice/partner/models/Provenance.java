@@ -76,7 +76,7 @@ public record Provenance(PartnerHome home, EventLog log) {
           run,
           round,
           Optional.empty(),
-          run.isPrivate() ? updates : Updates.NONE,
+          run.isPrivate() ? updates : Updates.LAST,
           1,
           home.verifiedModels());
     }
@@ -86,7 +86,7 @@ public record Provenance(PartnerHome home, EventLog log) {
   public Optional<String> reliance(TrainingPlan run) {
     if (!run.isPrivate()) {
       return Optional.of(
-          "Run %s is open, so you rely on the operator for its sums, and for who has trained its weights. 'coppice result' recomputes the sums."
+          "Run %s is open, so you rely on the operator for its sums of earlier rounds, and for who has trained its weights. 'coppice result' recomputes the sums."
               .formatted(run.id()));
     }
     return isKeeper(run)
