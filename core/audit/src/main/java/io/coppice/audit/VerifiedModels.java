@@ -207,6 +207,8 @@ public final class VerifiedModels {
       Files.createDirectories(directory);
       if (makeRoom(run, round)) {
         WholeFile.writeSecret(file, part -> write(snapshot.get(), part, checksum(file)));
+      } else {
+        LOG.info("round {} may be verified again, because the disk is too full to store it", round);
       }
     } catch (IOException e) {
       LOG.info(
@@ -250,8 +252,9 @@ public final class VerifiedModels {
 
   /**
    * Deletes old models, and returns whether a new one fits. A run keeps its two newest rounds, and
-   * the evaluated ones, which may turn out to be its best. All files take at most a quarter of the
-   * free space, because a keeper must still be able to record its answers.
+   * the evaluated ones, which may turn out to be its best. Beyond the limit, the oldest go first.
+   * All files take at most a quarter of the free space, because a keeper must still be able to
+   * record its answers.
    */
   private boolean makeRoom(TrainingPlan run, int round) {
     record Kept(File file, long written, long bytes) {}
@@ -264,8 +267,9 @@ public final class VerifiedModels {
             .toList();
     long needed = (long) Float.BYTES * run.checkpointValues(round + 1);
     long free = directory.toFile().getUsableSpace() + all.stream().mapToLong(Kept::bytes).sum();
-    long room = Math.min(Math.max(MAX_BYTES, 3 * needed), free / 4) - needed;
-    boolean fits = room >= 0;
+    long room = Math.min(Math.max(MAX_BYTES, 3 * needed), free / 4);
+    boolean fits = needed <= room;
+    room -= fits ? needed : 0;
     boolean keepsOlder = run.isEvaluated(round - 2) || round > run.trainingRounds();
     int files = 1;
     for (Kept kept : all) {
