@@ -45,7 +45,7 @@ class RunStartCostsTest {
   @Test
   void aRunThatCannotFitIsRefusedWithAdvice() {
     hostHas(5e7, 5e9);
-    CommandRun run = start("--pruning none");
+    CommandRun run = start("--pruning none --set agents.quorum=10");
 
     assertThat(run.exitCode()).isOne();
     assertThat(run.err()).contains("only 5.00 GB free", "-Xmx1g", "fewer --rounds");
@@ -54,7 +54,11 @@ class RunStartCostsTest {
   @Test
   void aRunThatMayFitIsOnlyWarnedOf() {
     hostHas(3e8, 5e9);
-    for (String hope : List.of("--pruning units", "--pruning none --set evaluation.patience=10")) {
+    for (String hope :
+        List.of(
+            "--pruning units",
+            "--pruning none --set agents.quorum=10 --set evaluation.patience=10",
+            "--pruning none --set agents.quorum=2")) {
       assertThat(accepted(hope)).contains("only 5.00 GB free", "may use only 300 MB");
     }
   }

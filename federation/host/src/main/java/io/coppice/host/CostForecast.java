@@ -5,6 +5,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;
 import io.coppice.run.view.RunCosts.Traffic;
 import io.coppice.service.HostReport.Capacity;
@@ -33,7 +34,9 @@ final class CostForecast {
   CostForecast(TrainingPlan run, Optional<Capacity> host) {
     this.run = run;
     this.host = host;
-    this.least = RunCosts.least(run, run.lastRound() + 1);
+    this.least =
+        RunCosts.least(
+            run, run.lastRound() + 1, Settings.asked(run.definition().getParticipation()));
     this.most = RunCosts.most(run);
   }
 
@@ -43,7 +46,9 @@ final class CostForecast {
   void check() {
     int rounds = run.lastRound() + 1;
     int patience = run.definition().getEvaluation().getPatience();
-    RunCosts shortest = patience > 0 ? RunCosts.least(run, Math.min(patience, rounds)) : least;
+    int quorum = run.definition().getParticipation().getQuorum();
+    RunCosts shortest =
+        RunCosts.least(run, patience > 0 ? Math.min(patience, rounds) : rounds, quorum);
     List<Diagnostic> shortages = shortages(shortest.log(), RunCosts.leastHostHeap(run));
     if (!shortages.isEmpty()) {
       List<String> lines = new ArrayList<>(List.of("The run does not fit the host."));

@@ -61,14 +61,17 @@ class RunCostsTest {
   private static void compare(LocalCluster cluster, TrainingRun definition) throws Exception {
     TrainingPlan run = cluster.define(definition);
     Stream.of(AGENTS).forEach(agent -> cluster.startAgent(run, agent));
-    RunLog log = cluster.await(run, "it ends", RunLog::isComplete);
+    RunLog log = cluster.finish(run);
 
-    for (RunCosts costs : List.of(RunCosts.least(run, 4), RunCosts.most(run))) {
+    for (RunCosts costs : List.of(RunCosts.least(run, 4, 3), RunCosts.most(run))) {
       RunCosts.Traffic partner = run.isPrivate() ? costs.keeper() : costs.agent();
       assertThat(costs.log()).isCloseTo(bytes(log, Topic.values()), withinPercentage(10));
       assertThat(3 * partner.up()).isCloseTo(bytes(log, Topic.UPDATES), withinPercentage(10));
-      assertThat(costs.agent().down())
-          .isCloseTo(bytes(log, Topic.AGGREGATES, Topic.MASKS), withinPercentage(10));
+      // A keeper reads the four of six updates that others have sent.
+      double checked =
+          run.isPrivate() ? bytes(log, Topic.UPDATES) * 4 / 6 + bytes(log, Topic.IMPORTANCE) : 0;
+      assertThat(partner.down())
+          .isCloseTo(bytes(log, Topic.AGGREGATES, Topic.MASKS) + checked, withinPercentage(10));
     }
   }
 

@@ -38,20 +38,24 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
 
   /** The costs if the policy prunes as little as it may. */
   public static RunCosts most(TrainingPlan run) {
-    return of(run, run.lastRound() + 1, false);
+    return of(run, run.lastRound() + 1, Settings.asked(run.definition().getParticipation()), false);
   }
 
-  /** The costs of the first rounds if the policy prunes as much as it may. */
-  public static RunCosts least(TrainingPlan run, int rounds) {
-    return of(run, rounds, true);
+  /**
+   * The costs of the first rounds with so many updates each, if the policy prunes as much as it
+   * may.
+   */
+  public static RunCosts least(TrainingPlan run, int rounds, int agents) {
+    return of(run, rounds, agents, true);
   }
 
-  private static RunCosts of(TrainingPlan run, int rounds, boolean isLeast) {
+  private static RunCosts of(TrainingPlan run, int rounds, double agents, boolean isLeast) {
     TrainingRun settings = run.definition();
     int size = run.layout().size();
     List<Integer> lastLengths = run.updateRules().getLastLengths();
     int usualRounds = settings.getRounds() - lastLengths.size();
     double density = isLeast && run.firstRound() < 0 ? 0 : ImportedNetwork.density(settings);
+    double lastDelta = 0;
     double deltaBytes = 0;
     double aggregateBytes = 0;
     double uploads = (double) rounds * run.updateRules().getValidationValues();
@@ -61,7 +65,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     for (int round = 0; round < followed; round++) {
       double active = size - (1 - density) * run.layout().prunableSize();
       int values = round < usualRounds ? (int) active : lastLengths.get(round - usualRounds);
-      deltaBytes += repeats * run.deltaBytes(values);
+      lastDelta = run.deltaBytes(values);
+      deltaBytes += repeats * lastDelta;
       aggregateBytes += repeats * run.aggregateBytes(values);
       if (run.newMaskAfter(round)) {
         uploads += run.uploadsImportanceIn(round) ? repeats * size : 0;
@@ -75,7 +80,6 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     double firstModel = settings.getModel() == null ? 0 : model;
     double download = firstModel + aggregateBytes + masks * (size / 8.0);
 
-    double agents = Settings.asked(settings.getParticipation());
     double asked = Math.min(1, agents / settings.getParticipation().getExpectedAgents());
     double senders = agents + run.keepers().size(); // a keeper uploads as much as an agent
     // A new mask gets a checkpoint at most every ten rounds. Compaction may leave only the last
@@ -85,10 +89,14 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     double checkpoints =
         firstModel + (isLeast ? 1 : 1 + earlier) * model * (1 + run.momentsPerParameter());
     double envelopes = isLeast ? 0 : senders * rounds * ENVELOPE_BYTES;
+    // Even without a keeper, a partner repeats the mask decisions and the last sum. A bare agent
+    // does not.
+    double checks =
+        run.isPrivate() || !run.hasLayers() ? uploadSums + (senders - 1) * lastDelta : 0;
     return new RunCosts(
-        new Traffic(asked * updates, download),
+        new Traffic(asked * updates, download + checks),
         // A keeper recomputes each sum from all updates, but its partner has sent two of them.
-        new Traffic(2 * updates, download + firstModel + (senders - 2) * updates + uploadSums),
+        new Traffic(2 * updates, download + (senders - 2) * updates + uploadSums),
         download + senders * updates + uploadSums + checkpoints + envelopes);
   }
 
