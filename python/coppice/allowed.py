@@ -108,6 +108,10 @@ class Cohort:
             if self.hashed:
                 for position in np.flatnonzero(self.marks.numpy() == READ_IN_BULK).tolist():
                     self.sample(position)
+        except (IndexError, TypeError):
+            print(f"Your train function got a view of {len(self.indices)} of your {len(self.data)} samples. If it needs"
+                  " a real list or tensor, use list(data) or data[:]. Compute indices from that view.", flush=True)
+            raise
         finally:
             self.cuts.clear()
             if self.hashed and (self.marks & CHANGED).any():  # even if the function has caught the error

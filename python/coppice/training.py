@@ -53,7 +53,7 @@ def check_samples(data: Any) -> None:
         raise Refused(
             "Give the data set instead of its DataLoader. To keep its sampler and collate_fn, pass your training loop"
             " as train=, and build the loader there; loss= makes plain batches of its own.")
-    if isinstance(data, IterableDataset) or not isinstance(data, Sized):
+    if isinstance(data, IterableDataset) or not isinstance(data, Sized) or hasattr(data, "iloc"):
         raise Refused("The data must be a data set with a length and samples by index, such as a TensorDataset.")
     if not len(data):
         raise Refused("The data set is empty.")

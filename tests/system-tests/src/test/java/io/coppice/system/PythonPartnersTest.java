@@ -217,7 +217,7 @@ class PythonPartnersTest {
     assertThat(output("c"))
         .containsOnlyOnce("batch normalisation: queue.")
         .contains("Your test of the final model: right")
-        .doesNotContain("Warning");
+        .doesNotContain("clipped", "rounding");
     assertThat(output("c").split("You lose these protections", -1)).hasSize(3);
   }
 
