@@ -95,8 +95,12 @@ class Network:
             if isinstance(value, torch.Tensor) and value.numel() > 1 and value.grad_fn is None
             and not hasattr(module, f"{name}_orig") and value.to_dense().any()]
 
-    def counters(self) -> Tensors:
-        return {name: value for name, value in self._state().items() if is_counter(value)}
+    def local_buffers(self) -> Tensors:
+        """The persistent buffers that do not travel, such as counters."""
+        travelling = {id(value) for value in self.tensors.values()}
+        return {
+            name: value for name, value in self._state().items()
+            if name not in self.tensors and id(value) not in travelling and not isinstance(value, nn.Parameter)}
 
     def digests(self) -> dict[str, str]:
         """The SHA-256 of each frozen tensor, by name. See is_cache for the names of non-persistent buffers."""

@@ -157,12 +157,12 @@ class TorchTrainer:
         return forked
 
     def local_buffers(self) -> Tensors:
-        """A copy of the counters, which do not travel. Each run has its own."""
-        return {name: value.clone() for name, value in self.network.counters().items()}
+        """A copy of the buffers that do not travel. Each run has its own, and with noise, each sample."""
+        return {name: value.clone() for name, value in self.network.local_buffers().items()}
 
     def load(self, parameters: Floats) -> None:
         self.network.load(parameters)
-        for name, value in self.network.counters().items():
+        for name, value in self.network.local_buffers().items():
             value.data = self.local.get(name, value).to(value, copy=True)
 
     def rehearse(self) -> None:

@@ -43,6 +43,15 @@ def test_training_must_not_change_frozen_tensors() -> None:
         trainer.train(work(trainer.network))
 
 
+def test_with_noise_no_buffer_carries_one_sample_to_the_next() -> None:
+    model, seen = nn.Linear(4, 3), []
+    model.register_buffer("counts", torch.zeros(3, dtype=torch.long))
+    trainer = TorchTrainer(model, samples(3), cross_entropy, None, None)
+    model.register_forward_hook(lambda *_: seen.append(int(model.counts.add_(1)[0])))
+    trainer.train(work(trainer.network, sensitivity=1000))
+    assert seen == [1, 1, 1]
+
+
 class Counting(nn.Module):
     def __init__(self) -> None:
         super().__init__()
