@@ -104,6 +104,7 @@ record Deliveries(Reads reads, Partner partner, Request request) {
         if (skip + length < entry.bytes()) {
           return false;
         }
+        reads.cache().sent(entry);
         wanted.remove();
         skip = 0;
       }

@@ -24,7 +24,10 @@ final class ReadCache {
   /** A restored log uses its offsets again, but with later timestamps. */
   private record Version(Position position, long timestamp) {}
 
-  private final SequencedMap<Position, Entry> records = new LinkedHashMap<>();
+  /** A record, and how many of the reads that found it have not sent its value yet. */
+  private record Held(Entry entry, int unsent) {}
+
+  private final SequencedMap<Position, Held> records = new LinkedHashMap<>();
   private final Map<Version, byte[]> digests;
   private long room;
 
@@ -39,15 +42,29 @@ final class ReadCache {
 
   /** Adds a record, and drops the oldest ones that no longer fit. */
   synchronized void add(Entry entry) {
-    Entry replaced = records.putLast(position(entry), entry);
-    room += (replaced == null ? 0 : memory(replaced)) - memory(entry);
+    Held replaced = records.get(position(entry));
+    records.putLast(position(entry), new Held(entry, replaced == null ? 1 : replaced.unsent + 1));
+    room += (replaced == null ? 0 : memory(replaced.entry)) - memory(entry);
     while (room < 0) {
-      room += memory(records.pollFirstEntry().getValue());
+      room += memory(records.pollFirstEntry().getValue().entry);
     }
   }
 
   synchronized Optional<Entry> find(Place place, long offset) {
-    return Optional.ofNullable(records.get(new Position(place, offset)));
+    return Optional.ofNullable(records.get(new Position(place, offset))).map(Held::entry);
+  }
+
+  /**
+   * Drops a record once every reader has got it, so that a retry asks the log, which may have
+   * archived it.
+   */
+  synchronized void sent(Entry entry) {
+    Held held = records.get(position(entry));
+    if (held != null && held.unsent > 1) {
+      records.put(position(entry), new Held(held.entry, held.unsent - 1));
+    } else if (held != null) {
+      room += memory(records.remove(position(entry)).entry);
+    }
   }
 
   /** As {@link Wire#digest}. It hashes outside the lock, so that other partners do not wait. */
