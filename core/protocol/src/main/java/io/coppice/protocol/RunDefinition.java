@@ -608,12 +608,8 @@ public class RunDefinition {
     if (schedule != null) {
       return new DecisionRounds(schedule.getFirst(), schedule.getEvery(), schedule.getLast());
     }
-    return prunesNothing()
-        ? DecisionRounds.NONE
-        : DecisionRounds.adaptive(
-            definition.getEvaluation().getEvery(),
-            definition.getPruning().getReconfigureEvery(),
-            lastRound());
+    int every = definition.getPruning().getReconfigureEvery();
+    return prunesNothing() ? DecisionRounds.NONE : new DecisionRounds(every, every, lastRound());
   }
 
   /** What agents upload in the rounds after which the mask is decided. */

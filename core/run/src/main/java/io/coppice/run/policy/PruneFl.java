@@ -2,7 +2,6 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.common.model.DecisionRounds;
 import io.coppice.pruning.MaskDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
 import io.coppice.run.Setting;
@@ -60,13 +59,8 @@ public final class PruneFl implements MaskPolicy {
 
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
-    DecisionRounds rounds =
-        DecisionRounds.adaptive(
-            run.getEvaluation().getEvery(),
-            run.getPruning().getReconfigureEvery(),
-            run.getRounds() - 1);
-    return new DecisionSchedule(
-        rounds.first(), rounds.every(), rounds.last(), DecisionUpload.IMPORTANCE);
+    int every = run.getPruning().getReconfigureEvery();
+    return new DecisionSchedule(every, every, run.getRounds() - 1, DecisionUpload.IMPORTANCE);
   }
 
   /**
