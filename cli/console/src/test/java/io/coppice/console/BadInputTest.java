@@ -112,6 +112,7 @@ class BadInputTest {
           """
           --pruning snip                        | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not none.
           --pruning snip --density 1            | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not 1.0.
+          --pruning magnitude --density 0.1 --rounds 5  | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.
           --pruning iterative --density 0.1 --rounds 39 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 39.
           --pruning prunefl --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
           """)

@@ -5,6 +5,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
@@ -90,6 +91,9 @@ public final class SettingsText {
       case RunDefinition.NO_PRUNING ->
           continues ? "Nothing more is pruned." : "The network is not pruned.";
       case PruneFl.NAME -> "PruneFL removes single weights while they train.";
+      case Magnitude.NAME ->
+          "Pruning removes the smallest weights in the first third of the run, down to density %s."
+              .formatted(pruning.getTargetDensity());
       case UnitPruning.NAME ->
           "Pruning removes whole neurons and channels"
               + (pruning.getTargetCost() == null

@@ -17,9 +17,11 @@ import java.util.Map;
  */
 public final class Iterative implements MaskPolicy {
 
+  public static final String NAME = "iterative";
+
   @Override
   public String name() {
-    return "iterative";
+    return NAME;
   }
 
   @Override

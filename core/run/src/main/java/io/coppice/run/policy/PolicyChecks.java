@@ -29,7 +29,7 @@ final class PolicyChecks {
   static void noInitialPruning(MaskPolicy policy, TrainingRun run) {
     checkArgument(
         run.getInitialPruning() == null,
-        "Policy %s decides the mask of round 0 itself; remove pruning.initial.",
+        "Policy %s has no initial pruning; remove pruning.initial.",
         policy.name());
   }
 }

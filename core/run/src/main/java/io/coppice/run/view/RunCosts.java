@@ -5,6 +5,7 @@ import io.coppice.protocol.LogTensors;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Iterative;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.SnipPolicy;
@@ -26,7 +27,11 @@ import java.util.List;
 public record RunCosts(Traffic agent, Traffic keeper, double log) {
 
   /** A partner's uploaded and downloaded bytes. */
-  public record Traffic(double up, double down) {}
+  public record Traffic(double up, double down) {
+    public double total() {
+      return up + down;
+    }
+  }
 
   private static final long MB = 1 << 20;
 
@@ -108,7 +113,7 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
           isLeast
               ? PruneFl.leastDensity(run, round, before)
               : PruneFl.mostDensity(run, round, before);
-      case Iterative _, SnipPolicy _ -> {
+      case Iterative _, Magnitude _, SnipPolicy _ -> {
         double kept = Math.min(1, policy.getTargetDensity() / ImportedNetwork.density(settings));
         yield before * Math.pow(kept, 1.0 / run.decisions().count());
       }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.Mask;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.pruning.UnitMasks;
@@ -13,11 +14,16 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.TrainingRun;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalDouble;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MaskPolicyTest {
 
@@ -27,6 +33,7 @@ class MaskPolicyTest {
         .extracting(MaskPolicy::name)
         .containsExactly(
             "iterative",
+            "magnitude",
             "none",
             "prunefl",
             "random-sparse", // the example of docs/policies.md
@@ -49,6 +56,17 @@ class MaskPolicyTest {
         .isEqualTo(new DecisionSchedule(0, 1, -1, DecisionUpload.NOTHING));
   }
 
+  /** The authors' published runs evaluate every 10 rounds, and decide every 50. */
+  @ParameterizedTest
+  @CsvSource({"50, 201, '[50, 100, 150, 200]'", "7, 30, '[7, 14, 21, 28]'", "2147483647, 99, []"})
+  void pruneFlDecidesAtItsIntervalWhateverIsEvaluated(int every, int rounds, String expected) {
+    TrainingRun.Builder run = PolicyRun.definition("prunefl", null).setRounds(rounds);
+    run.getPruning().setReconfigureEvery(every);
+    DecisionRounds decisions = PolicyRun.scheduled(run, PolicyRun.layout(8)).decisions();
+    assertThat(IntStream.range(0, 2 * rounds).filter(decisions::contains).boxed().toList())
+        .hasToString(expected);
+  }
+
   @Test
   void iterativePruningReachesTheDensity() {
     // A quarter in two prunings is half each: 8, 4, 2.
@@ -69,6 +87,36 @@ class MaskPolicyTest {
         decider.decide(PolicyRun.round(definition, 5, first.mask(), parameters, null));
     assertThat(second.mask().bits(0)).isEqualTo(bits(0b00000110));
     assertThat(second.figures()).isEqualTo(Map.of("pruning", 2.0));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "6, 1000, 0.09, '[300, 90, 90, 90, 90, 90]'",
+    "8, 1000, 0.125, '[500, 250, 125, 125, 125, 125, 125, 125]'",
+    "6, 400, 0.1, '[200, 100, 100, 100, 100, 100]'",
+    "6, 200, 0.3, '[200, 200, 200, 200, 200, 200]'"
+  })
+  void magnitudePrunesByEqualSharesInTheFirstThird(
+      int rounds, int active, double density, String expected) {
+    TrainingPlan run =
+        PolicyRun.scheduled(
+            PolicyRun.definition("magnitude", density).setRounds(rounds), PolicyRun.layout(1000));
+    BitSet first = new BitSet();
+    first.set(0, active);
+    Mask mask = Mask.of(run.layout(), List.of(first));
+    List<Integer> kept = new ArrayList<>();
+    for (int round = 0; round < rounds; round++) {
+      if (run.newMaskAfter(round)) {
+        mask =
+            new Magnitude()
+                .begin(run)
+                .decide(PolicyRun.round(run, round, mask, new float[1000], null))
+                .mask();
+      }
+      kept.add(mask.kept(0));
+    }
+    assertThat(kept).hasToString(expected);
+    assertThat(run.upload()).isEqualTo(DecisionUpload.NOTHING);
   }
 
   @Test
@@ -186,7 +234,7 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .filteredOn(MaskPolicy::needsDensity)
         .extracting(MaskPolicy::name)
-        .containsExactly("iterative", "random-sparse", "snip");
+        .containsExactly("iterative", "magnitude", "random-sparse", "snip");
   }
 
   @Test

@@ -34,13 +34,12 @@ class PolicyChecksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"iterative", "snip"})
+  @ValueSource(strings = {"iterative", "magnitude", "snip"})
   void rejectsInitialPruning(String policy) {
     TrainingRun.Builder definition = PolicyRun.definition(policy, 0.5);
     definition.setInitialPruning(new InitialPruning(20, 1, 1, 1, 0.5, 0.1, 5, 1000L));
     assertRefused(
-        definition,
-        "Policy " + policy + " decides the mask of round 0 itself; remove pruning.initial.");
+        definition, "Policy " + policy + " has no initial pruning; remove pruning.initial.");
   }
 
   @Test

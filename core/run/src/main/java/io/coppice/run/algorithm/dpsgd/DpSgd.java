@@ -90,7 +90,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
     problems.expect(
         defined.upload() == DecisionUpload.NOTHING,
         Settings.POLICY,
-        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, iterative"
+        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, magnitude, iterative"
             + " or snip.",
         run.getPruning().getPolicy());
     problems.expect(
