@@ -118,7 +118,7 @@ final class WorkerSimulation implements AutoCloseable {
     Kind kind =
         switch (Math.floorMod(seed, 3)) {
           case 0 -> Kind.values()[Math.floorMod(seed / 3, Kind.PRIVATE.ordinal())];
-          case 1 -> Kind.PRIVATE;
+          case 1 -> Math.floorMod(seed / 3, 3) == 2 ? Kind.MAGNITUDE : Kind.PRIVATE;
           default -> Kind.NOISY;
         };
     workers = new Workers(kind, log, random, disk);

@@ -28,6 +28,7 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InitialPruning;
+import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.ServerOptimiser;
@@ -64,7 +65,7 @@ final class Workers {
   /** Secrets and stopwatches change PruneFL's masks, but must not change the number of records. */
   private static final int ONE_SHARD = 4096;
 
-  /** The kinds of runs. All but the last two are open. */
+  /** The kinds of runs. All but the last three are open. */
   enum Kind {
     PLAIN,
     SAMPLED,
@@ -73,6 +74,7 @@ final class Workers {
     POLICY_WITH_MEMORY,
     LARGE,
     PRIVATE,
+    MAGNITUDE,
     NOISY
   }
 
@@ -126,6 +128,13 @@ final class Workers {
       }
       case LARGE -> run.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
       case PRIVATE -> makePrivate(run).setShardValues(ONE_SHARD);
+      case MAGNITUDE -> {
+        makePrivate(run).setShardValues(ONE_SHARD).setRounds(6);
+        run.getTraining().setLongSums(LongSums.SKIP_LATER);
+        run.getPruning().setPolicy("magnitude");
+        run.getPruning().setTargetDensity(0.3);
+        run.getPruning().setDecisions(MaskPolicy.named("magnitude").schedule(run.build()));
+      }
       case NOISY -> {
         TrainingRun noisy = Partners.withNoise(makePrivate(run).build(), 3);
         noisy.getPrivacy().setPatienceMillis(2 * DEADLINE);

@@ -352,8 +352,8 @@ final class Proof {
         !isTrusted
             && (length > 5 * e || norm(delta, false) * f > 50 * (norm(model, false) + 1) * e);
     double next = skips ? 2 * e : Math.max(length, 0.8 * usual[0]);
-    usual[0] =
-        (float) (own || !run.newMaskAfter(round) ? next : trustsFirst ? 0 : Math.max(next, p));
+    boolean forgets = trustsFirst && run.decisions().every() > 1;
+    usual[0] = (float) (own || !run.newMaskAfter(round) ? next : forgets ? 0 : Math.max(next, p));
     return skips;
   }
 

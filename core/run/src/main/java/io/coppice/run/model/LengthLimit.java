@@ -95,7 +95,9 @@ final class LengthLimit {
       watchGrowth(round, Math.max(sum.learned, least));
     }
     if (run.newMaskAfter(round) && !isOwnLoop) {
-      usual = training.getLongSums() == LongSums.SKIP ? (float) Math.max(usual, path) : 0;
+      // With a new mask after every round, trusting each mask's first sum would trust all of them.
+      boolean staysOn = training.getLongSums() == LongSums.SKIP || run.decisions().every() == 1;
+      usual = staysOn ? (float) Math.max(usual, path) : 0;
       reference = Math.max(reference, path); // pruning makes honest gradients large again
     }
     return skips;
