@@ -14,8 +14,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,6 +40,15 @@ class TrainedModelTest {
     String demo = CommandRun.output("demo", "--dir", first);
     System.clearProperty("coppice.home");
     assertThat(demo).contains("Verified: ").containsPattern("After 50 rounds: accuracy 0.9[6-9]");
+    assertThat(
+            Pattern.compile("(?m)^round \\d?0 .*density (0\\.\\d+)")
+                .matcher(demo)
+                .results()
+                .map(round -> round.group(1)))
+        .as("the densities after every tenth round")
+        .hasSize(5)
+        .doesNotHaveDuplicates()
+        .isSortedAccordingTo(Comparator.reverseOrder());
     Path onnx = temporary.resolve("trained.onnx");
     CommandRun.output("model", "export", "--dir", first, "--out", onnx);
 

@@ -1,9 +1,11 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
-import static io.coppice.run.settings.Settings.INITIAL_DECIDE_EVERY;
 import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
+import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
@@ -56,9 +58,12 @@ public enum Purpose {
   static void choose(RunDraft draft) {
     Purpose purpose = draft.facts().purpose();
     if (purpose == FIRST_DEMO) {
-      String quick = "the first demo is short";
-      draft.choose(ROUNDS, 50, quick);
-      draft.choose(INITIAL_DECIDE_EVERY, 10, quick);
+      draft.choose(ROUNDS, 50, "the first demo is short");
+
+      String visible = "the first demo shows the pruning service at work";
+      draft.choose(RECONFIGURE_EVERY, 10, visible);
+      draft.choose(MAX_DENSITY, 0.25, visible);
+      draft.choose(DENSITY, 0.12, visible);
       draft.choose(EVALUATION_PATIENCE, 0, "a seed always gives the same model");
     } else if (purpose == COMPARISON && !draft.hasDifferentialPrivacy()) {
       String paper = "as in the papers";
