@@ -51,6 +51,7 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -348,10 +349,15 @@ public final class Continuation {
             .with(LEARNING_RATE, run.learningRate(next))
             .with(LEARNING_RATE_DECAY, definition.getTraining().getLearningRateDecay());
 
+    if (run.allowsOwnLoops()) { // by default, fewer rounds would get more steps each
+      rest = rest.with(LOCAL_STEPS, definition.getTraining().getLocalSteps());
+    }
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    if (rounds < UnitPruning.MIN_ROUNDS && DeviceBudget.of(definition).isSet()) {
+    if (POLICY.is(definition, Magnitude.NAME)) {
+      rest = rest.with(ROUNDS, Math.max(rounds, Magnitude.MIN_ROUNDS));
+    } else if (rounds < UnitPruning.MIN_ROUNDS && DeviceBudget.of(definition).isSet()) {
       // Add rounds to finish pruning, because the model may still exceed the device's limits.
       rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS);
     } else if (rounds < UnitPruning.MIN_ROUNDS) {
@@ -369,6 +375,9 @@ public final class Continuation {
    * units}) continues only if the user chose its target size.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
+    if (PruningDefaults.asksForMagnitude(draft, earlier)) {
+      return draft.given().get(POLICY).orElse(Magnitude.NAME);
+    }
 
     boolean cuts =
         isCut(earlier) && !DeviceBudget.of(earlier).isSet() && !PruningDefaults.areIn(earlier);

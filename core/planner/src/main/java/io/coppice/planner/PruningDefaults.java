@@ -1,9 +1,11 @@
 package io.coppice.planner;
 
+import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.HALF_LIFE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.MAX_DECREASE;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
@@ -21,6 +23,7 @@ import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -63,6 +66,13 @@ final class PruningDefaults {
 
   private PruningDefaults() {}
 
+  /** Whether the user wants a density for a network of which Coppice has only the weights. */
+  static boolean asksForMagnitude(RunDraft draft, TrainingRun run) {
+    return draft.get(DENSITY).isPresent()
+        && draft.get(MAX_DENSITY).isEmpty()
+        && !ImportedNetwork.hasLayers(run);
+  }
+
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork()
         || draft.solves()
@@ -71,6 +81,10 @@ final class PruningDefaults {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    if (asksForMagnitude(draft, run)) {
+      draft.choose(POLICY, Magnitude.NAME, "it reaches a given density without extra uploads");
+      return;
+    }
     // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
     boolean isSmall =
         draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
@@ -94,6 +108,25 @@ final class PruningDefaults {
     if (draft.given().get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
       choices.forEach(draft::choose);
     }
+  }
+
+  /** Warns of a density that magnitude pruning cannot reach, because no weight regrows. */
+  static Optional<Diagnostic> sparserAlready(RunDraft draft, TrainingRun run) {
+    double start =
+        draft
+            .facts()
+            .previous()
+            .map(previous -> previous.mask().density())
+            .orElseGet(() -> ImportedNetwork.density(run));
+    // The margin allows for rounding to whole weights.
+    if (!POLICY.is(run, Magnitude.NAME) || start > 0.99 * run.getPruning().getTargetDensity()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Diagnostic.warning(
+            "sparser-already",
+            "The model keeps its density of %.2g, because pruned weights do not return. For a higher one, start from the unpruned network.",
+            start));
   }
 
   /** Warns of settings for PruneFL in a run that has got another policy by default. */

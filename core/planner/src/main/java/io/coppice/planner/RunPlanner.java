@@ -35,6 +35,7 @@ public final class RunPlanner {
           TrainingDefaults::choose,
           TrainingDefaults::chooseTiny,
           TrainingDefaults::chooseForConv2,
+          TrainingDefaults::chooseLongRounds,
           BudgetDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
@@ -60,6 +61,7 @@ public final class RunPlanner {
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
+    PruningDefaults.sparserAlready(draft, run).ifPresent(draft::tell);
     // Warn of too few rounds only once their number is final. It can depend on the row count from
     // histograms that are still to be collected.
     if (draft.statistics().isEmpty()

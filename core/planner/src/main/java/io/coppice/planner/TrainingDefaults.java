@@ -18,6 +18,7 @@ import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
@@ -29,9 +30,13 @@ import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Iterative;
+import io.coppice.run.policy.PruneFl;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.Loss;
+import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
 import java.util.List;
@@ -66,6 +71,14 @@ public final class TrainingDefaults {
 
   /** The longest side, in pixels, of images that suit the tiny network. */
   private static final int SMALL_IMAGE = 32;
+
+  /**
+   * The steps of a whole run with long rounds: about as many as in 150 rounds of five. With 2,000,
+   * the sums showed clearly better which images were used (docs/privacy.md).
+   */
+  private static final int TOTAL_STEPS = 800;
+
+  private static final int FEW_ROUNDS = 8;
 
   private TrainingDefaults() {}
 
@@ -229,6 +242,71 @@ public final class TrainingDefaults {
     }
   }
 
+  /** Divides the training into few and long rounds, because each round sends the whole model. */
+  static void chooseLongRounds(RunDraft draft) {
+    if ((!draft.given().has(FILE) && !draft.continues())
+        || !suitsLongRounds(new DefinitionBuilder(draft).before(LOCAL_STEPS))) {
+      return;
+    }
+    String why = "about %d steps in all".formatted(TOTAL_STEPS);
+    boolean prunesSlowly =
+        draft.is(POLICY, PruneFl.NAME)
+            || draft.is(POLICY, Iterative.NAME)
+            || draft.get(MAX_DENSITY).isPresent();
+    if (!draft.continues() && !prunesSlowly) {
+      int rounds =
+          draft.given().get(LOCAL_STEPS).map(steps -> TOTAL_STEPS / steps).orElse(FEW_ROUNDS);
+      draft.choose(ROUNDS, Math.clamp(rounds, FEW_ROUNDS, Settings.DEFAULT_ROUNDS), why);
+    }
+    // A series keeps steps that the user has set.
+    if (draft.facts().previous().stream()
+        .allMatch(previous -> hasDefaultSteps(previous.latest().definition()))) {
+      draft.choose(
+          LOCAL_STEPS, stepsPerRound(new DefinitionBuilder(draft).before(LOCAL_STEPS)), why);
+    }
+    tellOfSteps(draft, new DefinitionBuilder(draft).before(BATCH));
+  }
+
+  private static void tellOfSteps(RunDraft draft, TrainingRun run) {
+    long total = (long) run.getRounds() * run.getTraining().getLocalSteps();
+    if (total > TOTAL_STEPS) {
+      draft.tell(
+          Diagnostic.info(
+              "This run has %,d steps in all, instead of the default %d. Longer training reveals more about which samples were used.",
+              total, TOTAL_STEPS));
+    } else if (run.getRounds() > FEW_ROUNDS && hasDefaultSteps(run)) {
+      draft.tell(
+          Diagnostic.info(
+              "With loss=, the rounds share up to %d steps. To train longer, give both --rounds and --local-steps.",
+              TOTAL_STEPS));
+    }
+  }
+
+  private static boolean hasDefaultSteps(TrainingRun run) {
+    return LOCAL_STEPS.is(run, stepsPerRound(run));
+  }
+
+  private static int stepsPerRound(TrainingRun run) {
+    return Math.max(
+        LOCAL_STEPS.fallback().apply(run), TOTAL_STEPS / Math.max(FEW_ROUNDS, run.getRounds()));
+  }
+
+  /**
+   * Whether the run is private without noise, and its .npz network begins with a convolution. The
+   * shapes cannot tell whether that covers the whole input, so the attacks in docs/privacy.md
+   * include this case.
+   */
+  private static boolean suitsLongRounds(TrainingRun run) {
+    return run.getPrivacy() != null
+        && RunDefinition.allowsOwnLoops(run)
+        && run.getModel().getTensors().stream()
+            .map(TensorDefinition::getShape)
+            // A class token or a position embedding may come first, with a leading dimension of 1.
+            .filter(shape -> shape.size() > 1 && shape.getFirst() > 1)
+            .limit(1)
+            .anyMatch(shape -> shape.size() > 2);
+  }
+
   static int batch(int samplesOfAgent) {
     return BATCH_SIZES.floorEntry(samplesOfAgent).getValue();
   }
@@ -253,6 +331,12 @@ public final class TrainingDefaults {
    */
   static boolean mayChoose(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
+    if (suitsLongRounds(definition) && setting.equals(ROUNDS)) {
+      return definition.getRounds() <= Settings.DEFAULT_ROUNDS;
+    }
+    if (suitsLongRounds(definition) && setting.equals(LOCAL_STEPS)) {
+      return hasDefaultSteps(definition) || !LOCAL_STEPS.isChanged(definition);
+    }
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();
     String network = definition.getArchitecture().getNetwork();

@@ -32,6 +32,7 @@ class PruningDefaultsTest {
   private static final KeyPair KEY = Signatures.newKeyPair();
   private static final String TABLE = "model.network=tabular model.input=[40,1,1] model.classes=";
   private static final String OWN = "model.file=../learning/src/test/resources/onnx/resnet8.onnx";
+  private static final String CONVOLUTIONAL = "model.file=src/test/resources/convolutional.npz";
   private static final String WEIGHTS = "model.file=src/test/resources/gru.npz model.network=mlp";
 
   private static Overrides given(String settings) {
@@ -85,6 +86,103 @@ class PruningDefaultsTest {
   void theDefaultFallsBackAndSaysWhy(String settings, String policy, String reason) {
     assertThat(draft(settings).complete().getPruning().getPolicy()).isEqualTo(policy);
     assertThat(explanation(draft(settings))).contains(reason);
+  }
+
+  /** The convolutional network has a class token before its first convolution. */
+  @ParameterizedTest
+  @CsvSource({
+    "convolutional.npz, 8, 100, none",
+    "convolutional.npz rounds=40, 40, 20, none",
+    "convolutional.npz training.local-steps=20, 40, 20, none",
+    "convolutional.npz training.local-steps=500, 8, 500, none",
+    "convolutional.npz rounds=6, 6, 100, none",
+    "convolutional.npz rounds=200, 200, 5, prunefl",
+    "convolutional.npz pruning.density=0.3, 8, 100, magnitude",
+    "convolutional.npz pruning.policy=prunefl, 150, 5, prunefl",
+    "convolutional.npz training.local-steps=5, 150, 5, prunefl",
+    "convolutional.npz privacy=false, 150, 5, prunefl",
+    "convolutional.npz privacy.epsilon=8 rounds=30, 30, 1, none",
+    "convolutional.npz privacy.epsilon=8 rounds=30 pruning.density=0.3, 30, 1, magnitude",
+    "gru.npz, 150, 5, prunefl"
+  })
+  void aPrivateConvolutionalNetworkGetsFewAndLongRounds(
+      String settings, int rounds, int steps, String policy) {
+    TrainingRun run = draft("model.file=src/test/resources/" + settings).complete().build();
+
+    assertThat(run.getRounds()).isEqualTo(rounds);
+    assertThat(run.getTraining().getLocalSteps()).isEqualTo(steps);
+    assertThat(run.getPruning().getPolicy()).isEqualTo(policy);
+  }
+
+  @Test
+  void longRoundsNeedNoConsentAndLastThroughASeries() {
+    TrainingPlan first = TrainingPlan.of(draft(CONVOLUTIONAL).complete().build(), 0);
+    TrainingRun second = next(first, Mask.full(first.layout()), "");
+
+    assertThat(Recipe.deviations(first)).isEmpty();
+    assertThat(Recipe.deviations(TrainingPlan.of(second, 0))).isEmpty();
+    assertThat(second.getRounds()).isEqualTo(8);
+    assertThat(second.getTraining().getLocalSteps()).isEqualTo(100);
+    assertThat(next(first, Mask.full(first.layout()), "rounds=20").getTraining().getLocalSteps())
+        .isEqualTo(40);
+  }
+
+  @Test
+  void longerTrainingIsNoDefaultAndSaysWhy() {
+    Overrides given = draft(CONVOLUTIONAL + " rounds=20 training.local-steps=100");
+    TrainingPlan run = TrainingPlan.of(given.complete().build(), 0);
+
+    assertThat(explanation(given)).contains("2,000 steps in all", "reveals more");
+    assertThat(Recipe.deviations(run)).containsOnlyKeys("training.local-steps");
+    assertThat(next(run, Mask.full(run.layout()), "").getTraining().getLocalSteps()).isEqualTo(100);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, 6, 100", "10, 9, 80"})
+  void theRestOfAnInterruptedRunKeepsItsDensityAndSteps(int rounds, int left, int steps) {
+    TrainingPlan run =
+        TrainingPlan.of(
+            draft(CONVOLUTIONAL + " pruning.density=0.3 rounds=" + rounds).complete().build(), 0);
+
+    TrainingRun rest =
+        Plans.define(
+            Continuation.rest(run, 1, _ -> {}),
+            Plans.after(run, TestRecords.half(run, 0), List.of()));
+
+    assertThat(rest.getRounds()).isEqualTo(left);
+    assertThat(rest.getTraining().getLocalSteps()).isEqualTo(steps);
+    assertThat(rest.getPruning().getTargetDensity()).isEqualTo(0.3);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "rounds=6, magnitude",
+    "rounds=150, magnitude",
+    "privacy=false, magnitude",
+    "pruning.max-density=0.5, prunefl",
+    "pruning.policy=iterative, iterative"
+  })
+  void aDensityIsEnoughToPruneAnNpzNetwork(String settings, String policy) {
+    PruningPolicy pruning =
+        draft(WEIGHTS + " pruning.density=0.3 " + settings).complete().getPruning();
+
+    assertThat(pruning.getPolicy()).isEqualTo(policy);
+    assertThat(pruning.getTargetDensity()).isEqualTo(0.3);
+  }
+
+  @Test
+  void aSeriesOfAnNpzNetworkIsPrunedFurtherOnlyOnRequest() {
+    TrainingPlan first =
+        TrainingPlan.of(draft(WEIGHTS + " rounds=6 pruning.density=0.5").complete().build(), 0);
+    Mask half = TestRecords.half(first, 0);
+
+    assertThat(next(first, half, "").getPruning().getPolicy()).isEqualTo("none");
+    assertThat(next(first, half, "pruning.density=0.2").getPruning().getPolicy())
+        .isEqualTo("magnitude");
+    assertThat(
+            RunPlanner.plan(given("pruning.density=0.8"), Plans.after(first, half, List.of()))
+                .diagnostics())
+        .anyMatch(warning -> warning.text().contains("pruned weights do not return"));
   }
 
   @ParameterizedTest

@@ -74,6 +74,7 @@ public final class Settings {
   /** With differential privacy, an update is a sum over all records. */
   private static final double RECORDS_RANGE = 1000;
 
+  public static final int DEFAULT_ROUNDS = 150;
   public static final int DEFAULT_AGENTS = 10;
 
   private static final long MINUTE_MILLIS = 60_000;
@@ -104,8 +105,12 @@ public final class Settings {
 
   public static final Setting<Integer> ROUNDS =
       add(
-          Setting.optional("rounds", atLeast(1), "150", "Number of rounds")
-              .otherwise(run -> Algorithm.of(run).rounds(run).orElse(150))
+          Setting.optional(
+                  "rounds",
+                  atLeast(1),
+                  "150",
+                  "Number of rounds; by default 8 for a convolutional .npz model in a private run without noise")
+              .otherwise(run -> Algorithm.of(run).rounds(run).orElse(DEFAULT_ROUNDS))
               .alwaysShown());
 
   public static final Setting<Long> MAX_SIZE =
@@ -354,7 +359,7 @@ public final class Settings {
           atLeast(1),
           "20",
           "SGD steps of an agent in a round; by default 5 if the first layer is linear or"
-              + " unknown",
+              + " unknown. A convolutional .npz model in a private run without noise gets 800 / rounds, from 5 to 100",
           run -> beginsWithConvolution(run) ? 20 : 5);
 
   public static final Setting<Integer> BATCH =
@@ -468,7 +473,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "prunefl; none for a table, units in other private runs (docs/policies.md)",
+                  "prunefl; magnitude for an .npz model with a density, none for a table, units in most other private runs (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> PRUNEFL)
               .alwaysShown());
@@ -504,8 +509,7 @@ public final class Settings {
                   "pruning.density",
                   FRACTION,
                   "none",
-                  "Density that the policy aims for; with prunefl, max-density moves there by the"
-                      + " last round")
+                  "Share of the weights that pruning aims to keep, such as 0.3; with prunefl, max-density moves there by the last round")
               .in("pruning.targetDensity"));
 
   public static final Setting<Double> SHARE =
@@ -647,8 +651,7 @@ public final class Settings {
           "training.long-sums",
           choice(LongSums.values()),
           "take",
-          "Whether a sum that is far longer than those before is skipped; skip-later trusts the"
-              + " first under each mask. Private runs skip by default",
+          "Whether a sum that is far longer than those before is skipped; skip-later accepts the first sum, and may accept the first under a new mask (docs/log-format.md). Private runs skip by default",
           Settings::defaultLongSums);
 
   public static final Setting<Integer> CHECKPOINT_EVERY =

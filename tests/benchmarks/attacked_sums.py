@@ -1,0 +1,113 @@
+"""Attacks the sums of three simulated partners, to compare short with long rounds. Needs PyTorch.
+
+    python tests/benchmarks/attacked_sums.py NETWORK SAMPLES ROUNDSxSTEPS ...      such as: lenet 50 150x5 8x100
+
+NETWORK is lenet, batch-norm, or whole, whose first convolution covers the whole image. Each partner has SAMPLES digits,
+or images from the CIFAR-10 batch that the variable CIFAR names. The attacker reads every sum without rounding.
+
+* exposed: the share of samples that a neuron's update shows by itself, in the first layer that sees a whole sample.
+  With 'whole' these are the images, and otherwise their hidden features. Strangers show how often that is chance.
+* AUC: how well the sums, or the final model alone, tell members from strangers. Guessing gives 0.5.
+"""
+
+import gzip
+import os
+import pathlib
+import sys
+
+import numpy as np
+import torch
+from torch import nn
+from torch.nn import functional
+
+DIGITS = pathlib.Path(__file__).resolve().parents[2] / "data/mnist"
+PARTNERS, BATCH, RATE = 3, 20, 0.1
+MOST_TARGETS = 300
+SAME = 0.97  # two images with this correlation look the same to people
+
+
+def unzipped(file):
+    return torch.tensor(np.frombuffer(gzip.decompress(pathlib.Path(file).read_bytes()), np.uint8))
+
+
+def read():
+    if "CIFAR" in os.environ:
+        rows = unzipped(os.environ["CIFAR"]).view(-1, 3073)
+        images, labels = rows[:, 1:].view(-1, 3, 32, 32).float(), rows[:, 0]
+    else:
+        images = unzipped(DIGITS / "train-images-idx3-ubyte.gz")[16:].view(-1, 1, 28, 28).float()
+        labels = unzipped(DIGITS / "train-labels-idx1-ubyte.gz")[8:]
+    order = torch.randperm(len(labels))
+    return ((images - images.mean()) / images.std())[order], labels.long()[order]
+
+
+def build(network, side):
+    """Returns the feature extractor, and the layers that see a whole sample."""
+    if network == "whole":
+        return nn.Identity(), nn.Sequential(nn.LazyConv2d(120, side), nn.ReLU(), nn.Flatten(), nn.LazyLinear(10))
+    if network == "lenet":
+        blocks = [nn.Sequential(nn.LazyConv2d(width, 5, 2), nn.ReLU()) for width in (8, 16)]
+        return nn.Sequential(*blocks, nn.Flatten()), nn.Sequential(nn.LazyLinear(120), nn.ReLU(), nn.LazyLinear(10))
+    blocks = [nn.Sequential(nn.LazyConv2d(width, 3, 2), nn.BatchNorm2d(width), nn.ReLU()) for width in (16, 32, 64)]
+    return nn.Sequential(*blocks, nn.AdaptiveAvgPool2d(1), nn.Flatten()), nn.Sequential(nn.LazyLinear(10))
+
+
+def train_round(model, images, labels, samples, steps):
+    start = {name: value.clone() for name, value in model.state_dict().items()}
+    mean = dict.fromkeys(start, 0)
+    optimiser = torch.optim.SGD(model.parameters(), RATE)
+    for partner in range(PARTNERS):
+        model.train().load_state_dict(start)
+        for batch in partner * samples + torch.randint(samples, (steps, BATCH)):
+            optimiser.zero_grad()
+            functional.cross_entropy(model(images[batch]), labels[batch]).backward()
+            optimiser.step()
+        mean = {name: mean[name] + value / PARTNERS for name, value in model.state_dict().items()}
+    model.eval().load_state_dict(mean)
+    return (mean["1.0.weight"] - start["1.0.weight"]).flatten(1)
+
+
+def directions(rows):
+    return functional.normalize(rows - rows.mean(1, keepdim=True))
+
+
+def whitened(rows):
+    """Multiplies by the inverse covariance, which stresses what is unusual about each row."""
+    gram = rows.double() @ rows.double().T
+    return torch.linalg.solve(gram + gram.diag().mean() * torch.eye(len(rows)), rows.double()).float()
+
+
+def auc(scores):
+    members, strangers = scores.chunk(2)
+    return ((members[:, None] - strangers).sign().mean() + 1) / 2
+
+
+def attack(network, samples, rounds, steps):
+    torch.manual_seed(0)
+    images, labels = read()
+    body, head = model = nn.Sequential(*build(network, images.shape[-1])).eval()
+    members = torch.randperm(PARTNERS * samples)[:MOST_TARGETS]
+    targets = torch.cat([members, -1 - torch.arange(len(members))])
+    exposed, alignment = torch.zeros(len(targets), dtype=bool), torch.zeros(len(targets))
+    for _ in range(rounds):
+        features = body(images[targets]).detach()
+        outputs = head[0](features)
+        (errors,) = torch.autograd.grad(functional.cross_entropy(head[1:](outputs), labels[targets]), outputs)
+        change = train_round(model, images, labels, samples, steps)
+        exposed |= (directions(features.flatten(1)) @ directions(change).T).abs().amax(1) > SAME
+        # A member's gradient is a part of the sum, so the two point the same way.
+        shares = -(functional.normalize(errors.flatten(1), eps=1e-30) @ change * whitened(features.flatten(1))).sum(1)
+        alignment += shares / shares.std()
+    losses = functional.cross_entropy(model(images[targets]).double(), labels[targets], reduction="none")
+    accuracy = (model(images[-2000:]).argmax(1) == labels[-2000:]).float().mean()
+    own, chance = exposed.float().view(2, -1).mean(1)
+    print(f"{network}, {samples} samples, {rounds} x {steps}: accuracy {accuracy:.3f}, exposed {own:.1%} (strangers {chance:.1%}),"
+          f" AUC {auc(alignment):.2f} (final model {auc(-losses):.2f})", flush=True)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 4 or sys.argv[1] not in ("lenet", "batch-norm", "whole"):
+        sys.exit(__doc__)
+    torch.set_flush_denormal(True)
+    for schedule in sys.argv[3:]:
+        attack(sys.argv[1], int(sys.argv[2]), *map(int, schedule.split("x")))
