@@ -5,9 +5,12 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;
 import io.coppice.run.view.RunCosts.Traffic;
+import io.coppice.schemas.RecordCopies;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.service.HostReport.Capacity;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +25,8 @@ final class CostForecast {
 
   private static final int LARGE_PARAMETERS = 1_000_000;
   private static final double LARGE_LOG_BYTES = 1e9;
+  private static final double MILD_DENSITY = 0.3;
+  private static final double MIN_SAVING = 0.15;
 
   private final TrainingPlan run;
   private final Optional<Capacity> host;
@@ -101,6 +106,7 @@ final class CostForecast {
     lines.add(
         Diagnostic.info(
             "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
+    pruningHint().ifPresent(lines::add);
     if (run.keepers().size() > DefinitionRules.MIN_KEEPERS) {
       lines.add(
           Diagnostic.info(
@@ -108,6 +114,29 @@ final class CostForecast {
               run.keepers().size()));
     }
     return lines;
+  }
+
+  /** What a density would save, if the network is pruned only on request. */
+  private Optional<Diagnostic> pruningHint() {
+    TrainingRun pruned = RecordCopies.of(run.definition());
+    if (run.hasLayers() || !run.prunesNothing() || pruned.getRounds() < Magnitude.MIN_ROUNDS) {
+      return Optional.empty();
+    }
+    pruned.getPruning().setPolicy(Magnitude.NAME);
+    pruned.getPruning().setTargetDensity(MILD_DENSITY);
+    pruned.getPruning().setDecisions(new Magnitude().schedule(pruned));
+    Function<RunCosts, Traffic> role = run.isPrivate() ? RunCosts::keeper : RunCosts::agent;
+    double saving =
+        1
+            - role.apply(RunCosts.most(TrainingPlan.of(pruned, 0))).total()
+                / role.apply(most).total();
+    if (saving < MIN_SAVING) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Diagnostic.info(
+            "Pruning with --density %s would save about %.0f %% of a partner's traffic, and may cost some accuracy. Pretrained networks and transformers tolerate less pruning than others, and Flower clients cannot prune.",
+            MILD_DENSITY, 100 * saving));
   }
 
   private Diagnostic traffic(String who, Function<RunCosts, Traffic> role) {

@@ -460,6 +460,12 @@ public final class RunStarter {
   private void describe(TrainingRun run, List<TrainingPlan> earlier) {
     TrainingPlan read = TrainingPlan.of(run, 0);
     SettingsText.summary(read).forEach(out::println);
+    if (read.allowsOwnLoops()) {
+      out.printf(
+          "Scripts with loss= take %s of %s per round. A partner's own loop (train=) sets its own steps and learning rate.%n",
+          Figures.count(run.getTraining().getLocalSteps(), "step"),
+          Figures.count(run.getTraining().getBatchSize(), "sample"));
+    }
     if (read.hasDifferentialPrivacy()) {
       tellOfNoise(read, earlier);
     } else if (read.isPrivate()) {

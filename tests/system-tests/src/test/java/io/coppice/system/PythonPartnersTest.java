@@ -24,6 +24,7 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundEvaluated;
@@ -118,18 +119,13 @@ class PythonPartnersTest {
     }
     Process victim = clinic(3, Map.of("HELD_ROUND", "2"));
     TrainingPlan run =
-        define(
-            "tumours",
-            "operator/tumours.npz",
-            "rounds=5",
-            "pruning.policy=prunefl",
-            "pruning.reconfigure-every=2");
+        define("tumours", "operator/tumours.npz", "rounds=6", "pruning.density=0.25");
     Process evaluator = evaluate();
     cluster.await(
         "a clinic is in the middle of a round", () -> output("clinic-3").contains("held"));
     cluster.await(
         run, "round 0 is evaluated", log -> metrics(log, RoundEvaluated.class).size() == 2);
-    assertThat(output("operator")).contains("round 0 (20 %): ");
+    assertThat(output("operator")).contains("round 0 (16 %): ");
     kill(victim);
     cluster.await(
         "its child ends",
@@ -141,9 +137,10 @@ class PythonPartnersTest {
     clinic(3, Map.of());
 
     RunLog log = finish(run);
-    assertThat(log.closed()).hasSize(5).allMatch(closed -> closed.getVoided() == 0);
+    assertThat(log.closed()).hasSize(6).allMatch(closed -> closed.getVoided() == 0);
     assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
-    assertThat(log.masks().getLast().getDensity()).isLessThan(1);
+    assertThat(log.masks()).extracting(MaskPublished::getDensity).containsExactly(1.0, 0.5, 0.25);
+    assertThat(output("clinic-1")).containsOnlyOnce("Pruning left 578 of 2,114 parameters");
     RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
     float[] pruned = model.parameters().clone();
     model.mask().zeroPruned(pruned);
@@ -151,7 +148,7 @@ class PythonPartnersTest {
         .isEqualTo(pruned);
 
     List<RoundEvaluated> figures = metrics(log, RoundEvaluated.class);
-    assertThat(figures).extracting(RoundEvaluated::getRound).containsExactly(-1, 0, 2, 4);
+    assertThat(figures).extracting(RoundEvaluated::getRound).containsExactly(-1, 0, 2, 4, 5);
     MetricsSummary verdict = new MetricsSummary(run, figures.getLast());
     assertThat(verdict.score()).isGreaterThan(0.8);
     assertThat(verdict.recall().orElseThrow()).matches("\\d+ % of 0, \\d+ % of 1");

@@ -97,6 +97,7 @@ public final class ResultCommand extends Subcommand {
         return;
       }
       if (!run.hasLayers()) {
+        PruningSavings.summary(view).ifPresent(out::println);
         explainWeights(view, best, directory.resolve("proof"));
         assess(view);
         return;

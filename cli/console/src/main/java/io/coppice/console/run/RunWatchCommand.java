@@ -9,6 +9,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -62,7 +63,9 @@ final class RunWatchCommand extends Subcommand {
               .flatMap(RoundProgress::verdict)
               .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
           view.validatedResult().ifPresent(out::println);
-          if (showsSize && !stop.isGiven()) {
+          if (!run.hasLayers()) {
+            PruningSavings.summary(view).ifPresent(out::println);
+          } else if (showsSize && !stop.isGiven()) {
             printSize(log, view, out);
           }
           out.printf(
@@ -82,7 +85,7 @@ final class RunWatchCommand extends Subcommand {
   }
 
   private static void printSize(EventLog log, RunView view, PrintWriter out) {
-    if (!view.run().hasLayers() || view.lastClosedRound() < 0) {
+    if (view.lastClosedRound() < 0) {
       return;
     }
     out.flush();

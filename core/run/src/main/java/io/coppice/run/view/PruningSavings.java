@@ -95,6 +95,25 @@ public record PruningSavings(String title, List<Row> rows, String note) {
             + ABOUT_ACCURACY);
   }
 
+  /**
+   * Returns the density and the traffic in a few sentences, for a network without a model card. It
+   * is empty if nothing was pruned.
+   */
+  public static Optional<String> summary(RunView view) {
+    List<Row> traffic = of(view, Optional.empty()).rows();
+    if (traffic.isEmpty()) {
+      return Optional.empty();
+    }
+    MaskSize mask = view.mask().orElseThrow();
+    return Optional.of(
+        "Pruning left %s of %s parameters in the last model. All partners together transferred %s of updates, sums and masks, instead of %s without pruning."
+            .formatted(
+                Figures.count(mask.activeParameters()),
+                Figures.count(mask.layout().size()),
+                Figures.bytes(traffic.stream().mapToLong(Row::pruned).sum()),
+                Figures.bytes(traffic.stream().mapToLong(Row::unpruned).sum())));
+  }
+
   private static List<RoundProgress> summed(RunView view) {
     return view.rounds().stream().filter(round -> round.contributors() > 0).toList();
   }

@@ -22,6 +22,7 @@ import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
@@ -235,6 +236,7 @@ public final class TrainerResult {
                   .about("Run " + run.id() + ", whose last model you get"));
         }
         take(run, view.lastClosedRound());
+        PruningSavings.summary(view).ifPresent(this::sayOnce);
         return;
       } catch (Violation e) {
         giveUp(run, VerifiedWeights.unverified(run, e.getMessage()).getMessage());
