@@ -162,6 +162,8 @@ def _trainer(
 def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str]) -> None:
     """Writes the weights of a network, such as net.npz. The operator defines a run with them.
 
+    The file is compressed, so the zeros of a pruned network take little space.
+
     Of frozen tensors, only names and digests are written. With them, partners check that they hold the same values.
 
     A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
@@ -169,12 +171,12 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     Raises Refused for any other kind of model, and OSError if the file cannot be written.
     """
     if isinstance(model, list):
-        np.savez(file, *(np.asarray(array, np.float32) for array in model))
+        np.savez_compressed(file, *(np.asarray(array, np.float32) for array in model))
     elif isinstance(model, Mapping):
         named: dict[str, Any] = {
             f"arr_{name}" if name.isdigit() else name: as_numpy(value).astype(np.float32)
             for name, value in model.items()}
-        np.savez(file, **named)
+        np.savez_compressed(file, **named)
     elif not hasattr(model, "state_dict"):
         raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
     else:
@@ -186,4 +188,4 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
             name: vector[network.slices[name]].reshape(shape) for name, shape in network.shapes().items()}
         for name, digest in network.digests().items():
             arrays[f"frozen:{name}"] = np.frombuffer(bytes.fromhex(digest), np.uint8)  # as WeightsFile.java reads it
-        np.savez(file, **arrays)
+        np.savez_compressed(file, **arrays)

@@ -107,3 +107,11 @@ def test_the_sample_with_a_nan_is_named() -> None:
     trainer.data.tensors[0][17, 2] = torch.nan
     with pytest.raises(coppice.Refused, match="sample 17 "):
         trainer.train(work(trainer.network))
+
+
+def test_pruned_model_is_a_small_file(tmp_path: Path) -> None:
+    model = nn.Linear(300, 300)
+    model.weight.data *= torch.rand(300, 300) < 0.1
+    coppice.save(model, tmp_path / "pruned.npz")
+    assert (tmp_path / "pruned.npz").stat().st_size < model.weight.nbytes / 5
+    assert np.array_equal(np.load(tmp_path / "pruned.npz")["weight"], model.weight.detach())
