@@ -78,7 +78,8 @@ public enum Loss {
     List<Double> offsets = new ArrayList<>();
     for (int c = 0; c < weights.size(); c++) {
       double ofOthers = (weighted - shares.get(c) * weights.get(c)) / (all - shares.get(c));
-      offsets.add(Math.log(weights.get(c) / (this == BCE_WITH_LOGITS ? ofOthers : 1)));
+      // Model files hold these offsets, and an audit must get the same bits on every processor.
+      offsets.add(StrictMath.log(weights.get(c) / (this == BCE_WITH_LOGITS ? ofOthers : 1)));
     }
     return offsets;
   }

@@ -68,7 +68,7 @@ public final class OnnxNetwork {
    * @throws DataFormatException if it cannot be read, or Coppice has no layers for it
    */
   public static OnnxNetwork read(Path file) {
-    OnnxNetwork network = readTrained(file);
+    OnnxNetwork network = read(file, /* keepsName= */ false);
     if (network.isBlend) {
       throw new DataFormatException(
           "%s is a blend with a partner's own models, not a single network; use the common.onnx beside it.",
@@ -81,12 +81,19 @@ public final class OnnxNetwork {
     return network;
   }
 
-  /** Reads a file whose network may also predict a number. */
+  /**
+   * Reads an exported model, which may also predict a number. The network keeps its name, so that a
+   * further export does not depend on the name of the file.
+   */
   public static OnnxNetwork readTrained(Path file) {
+    return read(file, /* keepsName= */ true);
+  }
+
+  private static OnnxNetwork read(Path file, boolean keepsName) {
     return reading(
         file,
         (model, name) -> {
-          OnnxNetwork network = new OnnxNetwork(model, name);
+          OnnxNetwork network = keepsName ? of(model) : new OnnxNetwork(model, name);
           network.parameters(); // refuses broken ones while the file's name is at hand
           return network;
         });
