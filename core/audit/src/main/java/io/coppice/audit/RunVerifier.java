@@ -68,6 +68,7 @@ public final class RunVerifier {
 
   private final Outages outages;
 
+  private Consumer<RunModel> modelListener = _ -> {};
   private int rounds;
   private int lastRound;
   private long updates;
@@ -96,6 +97,11 @@ public final class RunVerifier {
     this.listener = listener;
     this.outages = new Outages(run);
     this.lastRound = run.firstRound() - 1;
+  }
+
+  /** Shows a listener each recomputed model. Only the {@link Verification} says if it is valid. */
+  public void onModel(Consumer<RunModel> modelListener) {
+    this.modelListener = modelListener;
   }
 
   /**
@@ -524,6 +530,7 @@ public final class RunVerifier {
       if (!comparesModels) {
         return;
       }
+      modelListener.accept(fold.model());
       float[] model = fold.checkpoint();
       checkpointShards += checkpoints.verify(round, fold.maskVersion(), model);
       if (!run.isPrivate()) {

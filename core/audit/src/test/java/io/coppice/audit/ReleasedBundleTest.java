@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class ReleasedBundleTest {
 
-  private static final Path BUNDLES =
+  static final Path BUNDLES =
       Path.of(System.getProperty("basedir", ""), "src/test/resources/bundles");
 
   static List<Path> bundles() throws IOException {

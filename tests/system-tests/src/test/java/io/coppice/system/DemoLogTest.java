@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.Figures;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.experiments.demo.Demo;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogPosition;
@@ -103,6 +104,8 @@ class DemoLogTest {
               "ONNX file, 8-bit weights +"
                   + Figures.bytes(Files.size(temporary.resolve("model.ONNX"))));
 
+      exportsAreModelsOfTheRun(bundle);
+
       writeAnUnreadableSubmission();
       CommandRun undisturbed = onLog("audit", "verify");
       assertThat(undisturbed.err()).isEmpty();
@@ -146,7 +149,8 @@ class DemoLogTest {
     assertThat(export.err()).isEmpty();
     assertThat(export.exitCode()).isZero();
     JsonNode manifest = JSON.readTree(bundle.resolve("manifest.json").toFile());
-    List<String> lines = export.out().lines().toList();
+    assertThat(export.out()).startsWith("Warning: " + bundle + " can reveal rows or images");
+    List<String> lines = export.out().lines().skip(1).toList();
     assertThat(lines.get(0))
         .startsWith("Run " + run + " is in " + bundle + ": " + manifest.get("files").size());
     assertThat(lines.get(1))
@@ -193,6 +197,43 @@ class DemoLogTest {
     assertThat(JSON.readTree(document.out()).get("holds").asBoolean()).isFalse();
     assertThat(document.exitCode()).isOne();
     return bundle;
+  }
+
+  private void exportsAreModelsOfTheRun(Path bundle) throws IOException {
+    String verified = " is verified: it is the model of run " + run + " after round ";
+    Path ofDemo = Demo.modelFile(directory, run);
+    assertThat(onLog("audit", "verify", "--model=" + ofDemo).out()).contains(ofDemo + verified);
+
+    Path file = temporary.resolve("checked.onnx");
+    for (int round : List.of(0, 1)) {
+      onLog("model", "export", "--round=" + round, "--float", "--out=" + file);
+      CommandRun check = audit("verify", "--bundle", bundle, "--model", file);
+      assertThat(check.out()).endsWith(file + verified + round + ".\n");
+      assertThat(check.exitCode()).isZero();
+    }
+    assertThat(audit("verify", "--bundle", bundle, "--model", file, "--to-round=0").err())
+        .startsWith(file + " cannot be checked: ");
+    assertThat(
+            audit("verify", "--bundle", bundle, "--model", file, "--seal=" + "0".repeat(16)).out())
+        .doesNotContain("is verified");
+
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[bytes.length / 2] ^= 1;
+    Files.write(file, bytes);
+    CommandRun changed = audit("verify", "--bundle", bundle, "--model", file);
+    assertThat(changed.err())
+        .startsWith(file + " is NOT verified: its weights differ")
+        .hasLineCount(1);
+    assertThat(changed.exitCode()).isOne();
+    JsonNode json =
+        JSON.readTree(audit("verify", "--bundle", bundle, "--model", file, "--json").out());
+    assertThat(json.get("holds").asBoolean()).isFalse();
+    assertThat(json.at("/model/status").asText()).isEqualTo("DIFFERENT");
+
+    Files.writeString(file, "junk");
+    refused(
+        audit("verify", "--bundle", bundle, "--model", file),
+        "--model: " + file + " is not an ONNX model");
   }
 
   private void verifiesAllRunsIfNoneIsNamed() throws Exception {

@@ -2,6 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.console.CommandRun;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -86,6 +87,14 @@ class NoiseByDefaultTest extends CoalitionStory {
     awaitEnd("tumours-2");
     assertThat(command("result tumours-2 --out", operator.file("second")))
         .containsPattern("AUC (0\\.9[5-9]|1)");
+    String check = "audit verify --model " + operator.file("second/model.onnx");
+    assertThat(command(check))
+        .contains("model.onnx is verified")
+        .doesNotContain("guarantee in the file");
+    assertThat(
+            CommandRun.output(
+                (Object[]) (check + " --bundle " + operator.file("second/proof")).split(" ")))
+        .contains("model.onnx is verified", "Not proved: the privacy guarantee in the file");
     assertQuestions(4);
     assertThat(joins.values())
         .allSatisfy(

@@ -228,11 +228,13 @@ class TwelveMonthsTest extends CoalitionStory {
     watch("tumours-1");
     assertThat(command("run status")).contains(CoppiceVersion.read() + ": east-agent, north-agent");
 
+    String check = "audit verify --bundle tumours-1/proof --model tumours-1/model.onnx";
     assertThat(
             north.run(
                 "result", "--data", "patients.csv", "--command-config", "north/relay.properties"))
-        .contains("Run tumours-1 is verified.", "On patients.csv: ", "density 0.3");
-    assertThat(north.file("tumours-1/model.onnx")).exists();
+        .contains("Run tumours-1 is verified.", "On patients.csv: ", "density 0.3")
+        .contains(check, "Warning: tumours-1/proof can reveal rows");
+    assertThat(north.run(check.split(" "))).contains("tumours-1/model.onnx is verified");
     assertThat(north.file("tumours-1/model.onnx.card.html"))
         .content(UTF_8)
         .contains("east, north, west", "On your data", "recomputed");

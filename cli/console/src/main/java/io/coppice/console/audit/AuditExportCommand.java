@@ -9,6 +9,8 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -34,10 +36,12 @@ final class AuditExportCommand extends Subcommand {
   protected void execute() throws Exception {
     try (EvidenceOption.Open open = evidence.open();
         ProgressLine line = new ProgressLine(err, "export")) {
+      TrainingPlan run = open.run(runId);
       BundleManifest manifest =
           new BundleWriter(open.source(), open.place(), CoppiceVersion.read())
-              .write(open.run(runId), bundle, line::show);
+              .write(run, bundle, line::show);
       line.close();
+      PrivacyGuarantee.bundleWarning(run, bundle).ifPresent(out::println);
       print(manifest);
     } catch (BundleFormatException e) {
       throw UserError.badInput(e, "--out: " + e.getMessage());

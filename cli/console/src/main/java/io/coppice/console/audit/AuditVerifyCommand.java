@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.audit.ModelVerifier;
+import io.coppice.audit.ModelVerifier.Status;
 import io.coppice.audit.RoundVerdict;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.SignedPast;
@@ -13,9 +15,10 @@ import io.coppice.audit.bundle.FileFault;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
-import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
+import io.coppice.learning.export.ExportedFile;
+import io.coppice.learning.export.OnnxFile;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -23,14 +26,13 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import org.jline.utils.AttributedString;
-import org.jline.utils.AttributedStyle;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -55,18 +57,24 @@ final class AuditVerifyCommand extends Subcommand {
   @Option(names = "--seal", paramLabel = "DIGEST")
   private String seal;
 
+  @Option(names = "--model", paramLabel = "FILE.onnx")
+  private Path modelPath;
+
   @Option(names = "--quiet")
   private boolean quiet;
 
   @Option(names = "--json")
   private boolean json;
 
+  private Optional<ExportedFile> modelFile;
+
   @Override
   protected void execute() throws Exception {
     RunVerifier.Options options = options();
+    modelFile =
+        UserError.reading("--model", () -> Optional.ofNullable(modelPath).map(ExportedFile::new));
     try (EvidenceOption.Open open = evidence.open()) {
       List<FileFault> faults = faults(open);
-      failed = !faults.isEmpty();
       for (TrainingPlan run : runs(open)) {
         failed |= !verify(open.source(), run, options, faults);
       }
@@ -85,11 +93,16 @@ final class AuditVerifyCommand extends Subcommand {
     }
   }
 
-  /** The named run, or the bundle's, or all. */
+  /** The named run, or the bundle's, or the model file's, or all. */
   private List<TrainingPlan> runs(EvidenceOption.Open open) {
     List<TrainingPlan> all = open.runs();
     if (runId != null || open.bundle().isPresent() || all.isEmpty()) {
       return List.of(open.run(runId));
+    }
+    if (modelFile.isPresent()) {
+      String claimed = modelFile.get().claim(OnnxFile.RUN);
+      return List.of(
+          open.run(all.stream().anyMatch(run -> run.id().equals(claimed)) ? claimed : null));
     }
     if (all.size() > 1 && (seal != null || toRound != null)) {
       throw UserError.badInput(
@@ -101,7 +114,8 @@ final class AuditVerifyCommand extends Subcommand {
 
   private boolean verify(
       EvidenceSource source, TrainingPlan run, RunVerifier.Options options, List<FileFault> faults)
-      throws InterruptedException {
+      throws InterruptedException, IOException {
+    Optional<ModelVerifier> model = modelFile.map(file -> new ModelVerifier(file, run));
     int last = toRound == null ? run.lastRound() : Math.min(toRound, run.lastRound());
     ArrayNode rounds = JSON.createArrayNode();
     long start = System.nanoTime();
@@ -121,22 +135,33 @@ final class AuditVerifyCommand extends Subcommand {
             progress.show(
                 (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
           };
-      result = new RunVerifier(source, run, options, listener).verify();
+      RunVerifier verifier = new RunVerifier(source, run, options, listener);
+      model.ifPresent(check -> verifier.onModel(check::offer));
+      result = verifier.verify();
     }
     double seconds = (System.nanoTime() - start) / 1e9;
+    boolean runHolds = result.holds() && faults.isEmpty();
+    Optional<ModelVerifier.Verdict> ofModel =
+        runHolds && model.isPresent()
+            ? Optional.of(model.get().verify(result, TrainingPlans.among(source.runs())))
+            : Optional.empty();
+    boolean holds =
+        runHolds && ofModel.stream().allMatch(found -> found.status() == Status.VERIFIED);
     if (json) {
       ObjectNode document = result.json().put("seconds", seconds);
-      document.put("holds", result.holds() && faults.isEmpty()).set("verdicts", rounds);
+      document.put("holds", holds).set("verdicts", rounds);
+      ofModel.ifPresent(found -> document.set("model", JSON.valueToTree(found)));
       ArrayNode files = document.putArray("files");
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
-    } else if (result.holds() && faults.isEmpty()) {
+    } else if (runHolds) {
       print(
           result, run, PrivacyGuarantee.of(run, () -> TrainingPlans.among(source.runs())), seconds);
+      ofModel.ifPresent(this::print);
     } else {
       printFaults(result, faults);
     }
-    return result.holds();
+    return holds;
   }
 
   private RunVerifier.Options options() {
@@ -190,11 +215,17 @@ final class AuditVerifyCommand extends Subcommand {
         violation
             .map(v -> v.summary() + " (" + v.place() + ")")
             .orElse("The bundle has changed since its export.");
-    print(err, AttributedStyle.RED, "Run " + result.runId() + " is NOT verified: " + reason);
+    err.printVerdict(false, "Run " + result.runId() + " is NOT verified: " + reason);
   }
 
-  private static void print(PlainWriter to, int colour, String verdict) {
-    to.println(new AttributedString(verdict, AttributedStyle.BOLD.foreground(colour)));
+  private void print(ModelVerifier.Verdict verdict) {
+    verdict.notProved().forEach(what -> out.println("Not proved: " + what + "."));
+    String reason = verdict.reason() + ".";
+    switch (verdict.status()) {
+      case VERIFIED -> out.printVerdict(true, modelPath + " is verified: " + reason);
+      case DIFFERENT -> err.printVerdict(false, modelPath + " is NOT verified: " + reason);
+      case UNCHECKED -> err.printVerdict(false, modelPath + " cannot be checked: " + reason);
+    }
   }
 
   private void print(
@@ -246,7 +277,7 @@ final class AuditVerifyCommand extends Subcommand {
           result.head(),
           adviceOn(result.head()));
     }
-    print(out, AttributedStyle.GREEN, "Run " + run.id() + " is verified" + extent(result) + ".");
+    out.printVerdict(true, "Run " + run.id() + " is verified" + extent(result) + ".");
   }
 
   /** The verifier has found {@code --seal} in the ledger, but perhaps not at its end. */

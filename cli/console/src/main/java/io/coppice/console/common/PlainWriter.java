@@ -18,6 +18,8 @@ public final class PlainWriter extends PrintWriter {
   /** Bold and red. The partners' archive has no library for terminals. */
   private static final String WARNING = "\033[1;31m%s\033[0m";
 
+  private static final String SUCCESS = "\033[1;32m%s\033[0m";
+
   private final Set<Diagnostic> held = new LinkedHashSet<>();
   private boolean isHolding;
 
@@ -66,6 +68,12 @@ public final class PlainWriter extends PrintWriter {
       text = line.toAnsi();
     }
     printRaw(text);
+  }
+
+  /** Prints the result of a check as one line, on a terminal in green or red. */
+  public void printVerdict(boolean isGood, String verdict) {
+    String text = PlainText.line(verdict);
+    printRaw(isTerminal() ? (isGood ? SUCCESS : WARNING).formatted(text) : text);
   }
 
   static boolean isTerminal() {

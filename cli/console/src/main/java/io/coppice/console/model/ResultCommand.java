@@ -8,6 +8,7 @@ import io.coppice.audit.bundle.BundleFormatException;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
@@ -24,6 +25,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
@@ -85,7 +87,9 @@ public final class ResultCommand extends Subcommand {
         throw UserError.badInput(
             directory + " exists already: remove it, or choose another directory with --out.");
       }
-      Verified verified = verify(open, run, directory);
+      Path proof = directory.resolve("proof");
+      Verified verified = verify(open, run, proof);
+      PrivacyGuarantee.bundleWarning(run, proof).ifPresent(out::println);
       view.validation().prove(verified.run().scores());
       Optional<RoundProgress> best = view.bestRound();
       out.printf("Run %s is verified. Its seal is %s.%n", run.id(), verified.run().head());
@@ -98,7 +102,7 @@ public final class ResultCommand extends Subcommand {
       }
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);
-        explainWeights(view, best, directory.resolve("proof"));
+        explainWeights(view, best, proof);
         assess(view);
         return;
       }
@@ -131,7 +135,9 @@ public final class ResultCommand extends Subcommand {
       out.println(card.needs());
       PrecisionOption.loadingCost(CompactModel.of(card.model())).ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
-      out.printf("%s: the evidence for an auditor.%n", directory.resolve("proof"));
+      out.printf(
+          "%s: the evidence for an auditor, who checks the model with:%n  %s audit verify --bundle %s --model %s%n",
+          proof, Shell.coppice(), Shell.quoted(proof), Shell.quoted(file));
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
       score.ifPresent(
@@ -217,7 +223,7 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Verifies the run, and keeps the proof. */
-  private Verified verify(OpenLog open, TrainingPlan run, Path directory)
+  private Verified verify(OpenLog open, TrainingPlan run, Path proof)
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {
@@ -234,8 +240,7 @@ public final class ResultCommand extends Subcommand {
         throw notVerified(run, result.violation().orElseThrow());
       }
       Optional<String> origin = Lineage.uncheckedOrigin(evidence, run);
-      new BundleWriter(evidence, "the log", CoppiceVersion.read())
-          .write(run, directory.resolve("proof"), line::show);
+      new BundleWriter(evidence, "the log", CoppiceVersion.read()).write(run, proof, line::show);
       line.wipe();
       result.link().ifPresent(out::println);
       result.missingNoise().ifPresent(out::println);

@@ -44,12 +44,14 @@ public final class OnnxFile {
   /** Metadata with the run that has trained the model. */
   public static final String RUN = "coppice.run";
 
-  private static final String ROUND = "coppice.round";
+  public static final String ROUND = "coppice.round";
+  public static final String VERSION = "coppice.version";
+  public static final String PRIVACY = "coppice.privacy";
+  public static final String PRECISION = "coppice.precision";
+
   private static final String MASK_VERSION = "coppice.maskVersion";
   private static final String NETWORK = "coppice.network";
   private static final String OFFSETS = "coppice.logitOffsets";
-  private static final String PRIVACY = "coppice.privacy";
-  private static final String PRECISION = "coppice.precision";
   private static final String IMPORTED = "coppice.imported";
 
   /** ONNX 1.10. Older runtimes read it, too. */
@@ -94,7 +96,7 @@ public final class OnnxFile {
     return proto(model, coppiceVersion, false).getSerializedSize();
   }
 
-  private static ModelProto proto(TrainedModel given, String coppiceVersion, boolean isBare) {
+  static ModelProto proto(TrainedModel given, String coppiceVersion, boolean isBare) {
     checkSize(given.layout());
     boolean isPacked = given.precision() != Precision.FLOAT32;
     // Packing takes each 0 for a pruned weight.
@@ -245,7 +247,7 @@ public final class OnnxFile {
 
   private static Map<String, String> metadata(TrainedModel model, String coppiceVersion) {
     Map<String, String> metadata = new LinkedHashMap<>();
-    metadata.put("coppice.version", coppiceVersion);
+    metadata.put(VERSION, coppiceVersion);
     metadata.put(RUN, model.run());
     metadata.put(ROUND, String.valueOf(model.round()));
     metadata.put(MASK_VERSION, String.valueOf(model.maskVersion()));

@@ -50,6 +50,11 @@ public record TrainedModel(
     Optional<Blend> blend,
     Precision precision) {
 
+  /** The privacy note of an adapted model. Nothing else marks its file as personal. */
+  static final String ADAPTED =
+      "This model is adapted to one partner's data. It can reveal these data, and the run's"
+          + " proof does not cover it.";
+
   /**
    * @throws IllegalArgumentException if mask or parameters belong to another architecture
    */
@@ -160,10 +165,7 @@ public record TrainedModel(
 
   /** The model after a partner has trained it further on its own data. */
   public TrainedModel adapted(float[] own) {
-    String warning =
-        "This model is adapted to one partner's data. It can reveal these data, and the run's"
-            + " proof does not cover it.";
-    return copy(architecture, data, mask, own, warning, Optional.empty(), precision);
+    return copy(architecture, data, mask, own, ADAPTED, Optional.empty(), precision);
   }
 
   /** Returns the model in a blend with a partner's own ones, which get its precision. */

@@ -154,7 +154,7 @@ public final class BlendGraph extends GraphPart {
     return name;
   }
 
-  static boolean isIn(ModelProto model) {
+  public static boolean isIn(ModelProto model) {
     return model.getGraph().getInitializerList().stream()
         .anyMatch(tensor -> tensor.getName().equals(FACTORS));
   }

@@ -15,6 +15,7 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
+import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.onnx.proto.ValueInfoProto;
 import java.util.ArrayList;
@@ -74,6 +75,13 @@ public final class PreparationGraph {
       model.addOpsetImport(
           OperatorSetIdProto.newBuilder().setDomain(MACHINE_LEARNING).setVersion(2));
     }
+  }
+
+  /** The constants of a model's preprocessing; empty if its graph has none. */
+  public static List<TensorProto> constants(ModelProto model) {
+    return model.getGraph().getInitializerList().stream()
+        .filter(tensor -> tensor.getName().startsWith(PREFIX))
+        .toList();
   }
 
   private void add(List<Feature> columns) {

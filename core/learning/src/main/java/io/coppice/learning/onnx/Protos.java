@@ -113,7 +113,7 @@ public final class Protos {
   }
 
   /** Key-value pairs as a map. If a key is repeated, its first value counts. */
-  static Map<String, String> toMap(List<StringStringEntryProto> entries) {
+  public static Map<String, String> toMap(List<StringStringEntryProto> entries) {
     Map<String, String> map = new HashMap<>();
     entries.forEach(entry -> map.putIfAbsent(entry.getKey(), entry.getValue()));
     return map;

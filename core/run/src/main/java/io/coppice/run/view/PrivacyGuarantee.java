@@ -1,12 +1,15 @@
 package io.coppice.run.view;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.TrainingPlan;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -73,6 +76,17 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
                 ? "any real rows that supplied the categories and value ranges."
                 : "the means, categories and class shares in the definition."));
     return new PrivacyGuarantee(muSquared, limits);
+  }
+
+  /** Warns that the bundle of a run without differential privacy can reveal training data. */
+  public static Optional<Diagnostic> bundleWarning(TrainingPlan run, Path bundle) {
+    return run.hasDifferentialPrivacy()
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.warning(
+                "bundle-reveals-data",
+                "%s can reveal rows or images of the training data, because the run has no differential privacy. Guard it like the data themselves.",
+                bundle));
   }
 
   /** Sentences about a run; none if it has no differential privacy. */
