@@ -14,7 +14,8 @@
   <description>Confluent's client of the schema registry, relocated to io.coppice.shaded.</description>
 
   <dependencies>
-    <!-- The client is not on Maven Central, but Flink ships it. For a new version, update META-INF/NOTICE. -->
+    <!-- The client is not on Maven Central, but Flink ships it.
+         For a new version, update META-INF/NOTICE and deploy/notices/libraries.yaml. -->
     <dependency>
       <groupId>org.apache.flink</groupId>
       <artifactId>flink-sql-avro-confluent-registry</artifactId>

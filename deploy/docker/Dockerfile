@@ -18,14 +18,19 @@ RUN --mount=type=bind,target=/src,rw --mount=type=cache,target=/root/.m2,sharing
       *) echo "Coppice does not run on $TARGETARCH: take amd64 or arm64." >&2; exit 1 ;; \
     esac && \
     sh mvnw --batch-mode --no-transfer-progress package -pl cli/console -am -Dmaven.test.skip \
-      -P "$platform,!$other" -Djavacpp.platform=$platform && \
-    mkdir /built && mv cli/console/target/lib cli/console/target/coppice-console-*.jar federation/partner/target/class-path /built
+      -P "notices,$platform,!$other" -Djavacpp.platform=$platform && \
+    mkdir /built && mv federation/partner/target/class-path /built && \
+    cd cli/console/target && mv lib notices coppice-console-*.jar /built
 
 FROM eclipse-temurin:25-jdk AS parts
 COPY --chmod=755 coppice deploy/docker/image/ /opt/coppice/
 COPY --chmod=755 cli/console/jvm /opt/coppice/jvm
 RUN --mount=from=build,source=/built,target=/built \
     /opt/coppice/unpack /built /built/class-path /opt/coppice && /opt/coppice/system
+# The native libraries come from the jars that are named after Linux.
+RUN --mount=from=build,source=/built,target=/built --mount=type=bind,source=deploy/notices,target=/scripts \
+    cd /opt/coppice && bash /scripts/write /built /notices/agent app/*.jar lib/*.jar /system && \
+    bash /scripts/write /built /notices/all app/*.jar lib/*.jar more/*.jar /built/lib/*-linux-*.jar /system /tools
 ARG WARM_UP=false
 ARG BUILDARCH TARGETARCH
 RUN --mount=type=bind,source=data,target=/data mkdir /opt/coppice/aot && \
@@ -46,11 +51,13 @@ COPY --from=parts /opt/coppice/jre /opt/coppice/jre
 COPY --from=parts /opt/coppice/lib /opt/coppice/lib
 COPY --from=parts /opt/coppice/app /opt/coppice/app
 COPY --from=parts /opt/coppice/jvm /opt/coppice/jvm
-COPY --from=parts /opt/coppice/coppice /opt/coppice/jars.txt /opt/coppice/
+COPY --from=parts /opt/coppice/coppice /opt/coppice/jars.txt /notices/agent/* /opt/coppice/
+COPY --chmod=644 LICENSE /opt/coppice/
 
 FROM agent
 COPY --from=parts /tools /
 COPY --from=parts /opt/coppice/native /opt/coppice/native
 COPY --from=parts /opt/coppice/more /opt/coppice/more
 COPY --from=parts /opt/coppice/aot /opt/coppice/aot
+COPY --from=parts /notices/all/* /opt/coppice/
 COPY --chown=10001:10001 data/mnist /opt/coppice/data/mnist
