@@ -13,6 +13,20 @@ jobs:
     with:
       group: all
       properties: -Dcoppice.processes -Dcoppice.timeout=1200
+  # Fails if OSV knows a vulnerability of a shipped library. SECURITY.md explains the exceptions.
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    env:
+      COPPICE_DOWNLOAD_JDK: "yes"
+    steps:
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false}
+      - run: ./mvnw --batch-mode --quiet package -Pnotices -pl cli/console -am -Dmaven.test.skip
+      - run: deploy/notices/check
+      - uses: docker://ghcr.io/google/osv-scanner:v2.2.4
+        with:
+          args: scan source --config .github/osv-scanner.toml --lockfile target/notices/bom.cdx.json
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
