@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        machine: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
+        machine: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.machine }}
     steps:
       - uses: actions/checkout@v5
@@ -31,7 +31,6 @@ jobs:
       - run: deploy/release/archives
       - run: deploy/release/try-archives demo
       - run: deploy/release/try-archives coalition
-      - run: deploy/release/python
       - uses: actions/upload-artifact@v4
         with:
           name: release-${{ matrix.machine }}
@@ -47,15 +46,12 @@ jobs:
         with: {distribution: temurin, java-version: 25}
       - run: deploy/release/try-upgrade
 
-  # What is published cannot be taken back. So these must build before any of them is pushed.
-  packages:
+  # What is published cannot be taken back. So the chart must build before the images are pushed.
+  chart:
     needs: check
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-java@v5
-        with: {distribution: temurin, java-version: 25}
-      - run: deploy/release/maven
       - run: deploy/release/chart
       - uses: actions/upload-artifact@v4
         with:
@@ -63,7 +59,7 @@ jobs:
           path: target/release/*.tgz
 
   images:
-    needs: [tests, archives, upgrade, packages]
+    needs: [tests, archives, upgrade, chart]
     runs-on: ubuntu-24.04
     environment: release
     permissions: {contents: read, packages: write}
@@ -79,8 +75,56 @@ jobs:
       - run: deploy/release/images --push
       - run: deploy/release/chart --push
 
-  python:
+  github:
     needs: images
+    runs-on: ubuntu-24.04
+    permissions: {contents: write}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with: {pattern: release-*, merge-multiple: true, path: target/release}
+      - run: deploy/release/github --push
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  # The release is complete here. The other jobs add to it, if the repository's variables ask for them.
+  macos:
+    needs: github
+    if: vars.RELEASE_MACOS == 'true'
+    strategy:
+      fail-fast: false
+      matrix:
+        machine: [macos-15, macos-15-intel]
+    runs-on: ${{ matrix.machine }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25, check-latest: true}
+      - run: deploy/release/archives
+      - run: deploy/release/try-archives demo
+      - run: deploy/release/try-archives coalition
+      - run: deploy/release/python
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-${{ matrix.machine }}
+          path: target/release/*.tar.gz
+
+  github-macos:
+    needs: macos
+    if: ${{ !cancelled() && needs.macos.result != 'skipped' }} # one of the two Macs may have passed
+    runs-on: ubuntu-24.04
+    permissions: {contents: write}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with: {pattern: release-*, merge-multiple: true, path: target/release}
+      - run: deploy/release/github --push
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  python:
+    needs: [github, macos]
+    if: ${{ !cancelled() && needs.github.result == 'success' && vars.RELEASE_PYPI == 'true' }}
     runs-on: ubuntu-24.04
     environment: release
     steps:
@@ -92,7 +136,8 @@ jobs:
           TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
 
   maven:
-    needs: images
+    needs: github
+    if: vars.RELEASE_CENTRAL == 'true'
     runs-on: ubuntu-24.04
     environment: release
     steps:
@@ -104,15 +149,3 @@ jobs:
           COPPICE_URL: ${{ github.server_url }}/${{ github.repository }}
           CENTRAL_TOKEN: ${{ secrets.CENTRAL_TOKEN }}
           GPG_KEY: ${{ secrets.GPG_KEY }}
-
-  github:
-    needs: [python, maven]
-    runs-on: ubuntu-24.04
-    permissions: {contents: write}
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
-        with: {pattern: release-*, merge-multiple: true, path: target/release}
-      - run: deploy/release/github --push
-        env:
-          GH_TOKEN: ${{ github.token }}

@@ -32,7 +32,7 @@ x-settings: &settings
 
 x-command: &command
   <<: *service
-  image: ${COPPICE_REPOSITORY:-ghcr.io/coppice/coppice}:0.1.0-SNAPSHOT
+  image: ${COPPICE_REPOSITORY:-localhost/coppice}:0.1.0-SNAPSHOT
   pull_policy: never # one service pulls or builds it for all
   environment: *settings
   cpus: 1
@@ -139,8 +139,8 @@ services:
 
   builds-image:
     <<: *program
-    # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it, and
-    # build only if that fails.
+    # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it from
+    # COPPICE_REPOSITORY, and build only if that fails.
     pull_policy: build
     build:
       context: ../..

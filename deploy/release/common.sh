@@ -40,6 +40,13 @@ read_push() {
   esac
 }
 
+# Sets $repository, the name of the image, after read_push. Registries accept only lower case.
+read_repository() {
+  repository=${COPPICE_REPOSITORY:-$(tr '[:upper:]' '[:lower:]' <<< "${GITHUB_REPOSITORY:+ghcr.io/$GITHUB_REPOSITORY}")}
+  [[ -n $repository || -z $push ]] || fail "--push needs COPPICE_REPOSITORY, such as ghcr.io/OWNER/coppice."
+  repository=${repository:-localhost/coppice}
+}
+
 # pack DIRECTORY ARCHIVE: adds the licence. The archive appears as a whole, and its files belong to
 # nobody of this machine.
 pack() {

@@ -1,7 +1,8 @@
 # docs/kubernetes.md is the guide to these values.
 
 image:
-  repository: ghcr.io/coppice/coppice
+  # In a clone, the image of 'docker compose build'. The chart of a release names the published image.
+  repository: localhost/coppice
   tag: ""                 # empty: the chart's version
   pullPolicy: IfNotPresent
   pullSecrets: []         # names of secrets
