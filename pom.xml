@@ -70,28 +70,29 @@
     <boofcv.version>1.2.2</boofcv.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-codec.version>1.22.1</commons-codec.version>
-    <fastcsv.version>4.1.0</fastcsv.version>
+    <fastcsv.version>4.1.1</fastcsv.version>
     <fastexcel.version>0.19.0</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
     <twelvemonkeys.version>3.12.0</twelvemonkeys.version>
     <metadata-extractor.version>2.19.0</metadata-extractor.version>
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
-    <jackson.version>2.21.9</jackson.version>
+    <jackson.version>2.21.10</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jline.version>3.30.14</jline.version>
+    <jline.version>3.30.17</jline.version>
     <jmh.version>1.37</jmh.version>
     <jmustache.version>1.16</jmustache.version>
     <jqwik.version>1.9.3</jqwik.version>
-    <kafka.version>4.3.1</kafka.version>
-    <log4j.version>2.25.5</log4j.version>
+    <kafka.version>4.3.2</kafka.version>
+    <log4j.version>2.25.6</log4j.version>
+    <logback.version>1.5.38</logback.version>
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
-    <netty.version>4.2.21.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <flink.version>2.3.0</flink.version>
     <onnxruntime.version>1.29.0</onnxruntime.version>
     <picocli.version>4.7.7</picocli.version>
-    <slf4j.version>2.0.17</slf4j.version>
+    <slf4j.version>2.0.20</slf4j.version>
     <echarts.version>5.5.0</echarts.version>
     <lit-html.version>3.3.3</lit-html.version>
     <playwright.version>1.64.0</playwright.version>
@@ -289,12 +290,12 @@
       <dependency>
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
-        <version>1.26.0</version>
+        <version>1.26.2</version>
       </dependency>
       <dependency>
         <groupId>commons-io</groupId>
         <artifactId>commons-io</artifactId>
-        <version>2.15.1</version>
+        <version>2.16.1</version>
       </dependency>
 
       <!-- Kafka comes before the Micronaut platform, which has an older version. -->
@@ -491,18 +492,18 @@
       <dependency>
         <groupId>org.xerial.snappy</groupId>
         <artifactId>snappy-java</artifactId>
-        <version>1.1.10.7</version>
+        <version>1.1.10.13</version>
       </dependency>
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-17</version>
+        <version>1.5.7-29</version>
         <classifier>${zstd.platform}</classifier>
       </dependency>
       <dependency>
         <groupId>at.yawk.lz4</groupId>
         <artifactId>lz4-java</artifactId>
-        <version>1.11.2</version> <!-- Kafka's lacks security fixes -->
+        <version>1.11.4</version> <!-- Kafka's lacks security fixes -->
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>
@@ -514,10 +515,46 @@
         <artifactId>jline</artifactId>
         <version>${jline.version}</version>
       </dependency>
+      <!-- Newer releases than Kafka, Micronaut and BoofCV bring. -->
       <dependency>
-        <groupId>io.micronaut</groupId>
-        <artifactId>micronaut-messaging</artifactId>
-        <version>4.10.15</version>
+        <groupId>ch.qos.logback</groupId>
+        <artifactId>logback-classic</artifactId>
+        <version>${logback.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>ch.qos.logback</groupId>
+        <artifactId>logback-core</artifactId>
+        <version>${logback.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.ben-manes.caffeine</groupId>
+        <artifactId>caffeine</artifactId>
+        <version>3.2.4</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-logging</groupId>
+        <artifactId>commons-logging</artifactId>
+        <version>1.3.6</version>
+      </dependency>
+      <dependency>
+        <groupId>io.projectreactor</groupId>
+        <artifactId>reactor-core</artifactId>
+        <version>3.7.19</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bitbucket.b_c</groupId>
+        <artifactId>jose4j</artifactId>
+        <version>0.9.7</version>
+      </dependency>
+      <dependency>
+        <groupId>org.ddogleg</groupId>
+        <artifactId>ddogleg</artifactId>
+        <version>0.24.1</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jspecify</groupId>
+        <artifactId>jspecify</artifactId>
+        <version>1.0.1</version>
       </dependency>
       <!-- These come before the Micronaut platform, whose versions have known holes. -->
       <dependency>
