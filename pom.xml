@@ -286,6 +286,11 @@
         <artifactId>commons-lang3</artifactId>
         <version>3.20.0</version> <!-- ND4J's has CVE-2025-48924 -->
       </dependency>
+      <dependency>
+        <groupId>commons-net</groupId>
+        <artifactId>commons-net</artifactId>
+        <version>3.13.0</version> <!-- ND4J's has CVE-2021-37533 -->
+      </dependency>
       <!-- The reader of Excel files needs newer ones of these than ND4J brings. -->
       <dependency>
         <groupId>org.apache.commons</groupId>
@@ -557,6 +562,13 @@
         <version>1.0.1</version>
       </dependency>
       <!-- These come before the Micronaut platform, whose versions have known holes. -->
+      <dependency>
+        <groupId>io.micrometer</groupId>
+        <artifactId>micrometer-bom</artifactId>
+        <version>1.18.1</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
         <artifactId>jackson-bom</artifactId>

@@ -26,7 +26,6 @@ groups:
   net.sf.jopt-simple: {licenses: [MIT], copyright: "Copyright (c) Paul R. Holser, Jr."}
   net.sourceforge.argparse4j: {licenses: [MIT], copyright: Copyright (c) Tatsuhiro Tsujikawa}
   org.jline: {licenses: [BSD-3-Clause], copyright: Copyright (c) the original author or authors of JLine}
-  org.latencyutils: {licenses: [CC0-1.0]}
   org.pcollections: {licenses: [MIT], copyright: Copyright (c) Harold Cooper and the pcollections Authors}
   org.reactivestreams: {licenses: [MIT-0]}
 
