@@ -69,12 +69,12 @@
     <assertj.version>3.27.7</assertj.version>
     <boofcv.version>1.2.2</boofcv.version>
     <bouncycastle.version>1.87</bouncycastle.version>
-    <commons-codec.version>1.22.1</commons-codec.version>
-    <fastcsv.version>4.1.1</fastcsv.version>
-    <fastexcel.version>0.19.0</fastexcel.version>
+    <commons-codec.version>1.23.0</commons-codec.version>
+    <fastcsv.version>4.4.0</fastcsv.version>
+    <fastexcel.version>0.20.2</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
-    <twelvemonkeys.version>3.12.0</twelvemonkeys.version>
-    <metadata-extractor.version>2.19.0</metadata-extractor.version>
+    <twelvemonkeys.version>3.15.2</twelvemonkeys.version>
+    <metadata-extractor.version>2.22.0</metadata-extractor.version>
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
     <jackson.version>2.21.10</jackson.version>
@@ -96,7 +96,7 @@
     <echarts.version>5.5.0</echarts.version>
     <lit-html.version>3.3.3</lit-html.version>
     <playwright.version>1.64.0</playwright.version>
-    <protobuf.version>4.32.1</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <axe.version>4.11.3</axe.version>
 
     <!-- The tags of the expensive tests; .ci/run reads this line. A test with none of them, and without "slow", is quick. -->
@@ -284,7 +284,7 @@
       <dependency>
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-lang3</artifactId>
-        <version>3.20.0</version> <!-- ND4J's has CVE-2025-48924 -->
+        <version>3.22.0</version> <!-- ND4J's has CVE-2025-48924 -->
       </dependency>
       <dependency>
         <groupId>commons-net</groupId>
@@ -295,12 +295,12 @@
       <dependency>
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
-        <version>1.26.2</version>
+        <version>1.28.0</version>
       </dependency>
       <dependency>
         <groupId>commons-io</groupId>
         <artifactId>commons-io</artifactId>
-        <version>2.16.1</version>
+        <version>2.22.0</version>
       </dependency>
 
       <!-- Kafka comes before the Micronaut platform, which has an older version. -->
