@@ -77,15 +77,15 @@
     <metadata-extractor.version>2.22.0</metadata-extractor.version>
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>1.35.0</google-java-format.version>
-    <jackson.version>2.21.10</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jline.version>3.30.17</jline.version>
     <jmh.version>1.37</jmh.version>
     <jmustache.version>1.16</jmustache.version>
     <jqwik.version>1.9.3</jqwik.version>
     <kafka.version>4.3.2</kafka.version>
-    <log4j.version>2.25.6</log4j.version>
-    <logback.version>1.5.38</logback.version>
+    <log4j.version>2.26.1</log4j.version>
+    <logback.version>1.6.10</logback.version>
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
     <netty.version>4.2.22.Final</netty.version>
@@ -502,13 +502,13 @@
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-29</version>
+        <version>1.6.0-3</version>
         <classifier>${zstd.platform}</classifier>
       </dependency>
       <dependency>
         <groupId>at.yawk.lz4</groupId>
         <artifactId>lz4-java</artifactId>
-        <version>1.11.4</version> <!-- Kafka's lacks security fixes -->
+        <version>1.17.1</version> <!-- Kafka's lacks security fixes -->
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>
