@@ -87,6 +87,7 @@
     <log4j.version>2.26.1</log4j.version>
     <logback.version>1.6.10</logback.version>
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
+    <micronaut.version>4.10.37</micronaut.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
     <netty.version>4.2.22.Final</netty.version>
     <flink.version>2.3.0</flink.version>
@@ -597,6 +598,25 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <!-- Newer than the platform's. Delete these lines when it has caught up. -->
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-aop</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-buffer-netty</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-context</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-context-propagation</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-core</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-core-processor</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-core-reactive</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-discovery-core</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-http</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-http-netty</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-http-server</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-http-server-netty</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-inject</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-inject-java</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-jackson-core</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-json-core</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-management</artifactId><version>${micronaut.version}</version></dependency>
+      <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-router</artifactId><version>${micronaut.version}</version></dependency>
 
       <!-- Tests -->
       <dependency>
