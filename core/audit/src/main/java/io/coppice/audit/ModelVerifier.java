@@ -2,6 +2,7 @@ package io.coppice.audit;
 
 import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
+import io.coppice.common.PlainText;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.export.CompactModel;
@@ -14,6 +15,7 @@ import io.coppice.learning.onnx.Precision;
 import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
@@ -93,7 +95,7 @@ public final class ModelVerifier {
     if (file.isPersonal()) {
       return failed(
           Status.UNCHECKED,
-          "it is marked as a partner's personal model, which depends on data outside the log; check the common.onnx beside it");
+          "it is marked as a partner's personal model, which depends on data outside the log; check the run's common model instead");
     }
     if (models.isEmpty() || models.getFirst().round() > result.lastRound()) {
       return failed(
@@ -107,14 +109,23 @@ public final class ModelVerifier {
 
   private Verdict compare(int round, List<TrainingPlan> all) throws IOException {
     List<String> notProved = new ArrayList<>();
-    notProved.add(
-        "that this round is the best, and the files beside the model, such as its card with scores and thresholds");
+    notProved.add("that this round is the best");
+    notProved.add("the files beside the model, such as its card with scores and thresholds");
+    if (!KnownNetwork.hasPublicStart(run.definition())) {
+      notProved.add(
+          run.continuesFrom()
+              .map(
+                  from ->
+                      "how run " + from.getRun() + " trained the initial weights; verify it, too")
+              .orElse("what the initial weights had learned, because the operator supplied them"));
+    }
     String privacy = String.join(" ", PrivacyGuarantee.of(run, () -> all).ofModel());
     if (run.hasDifferentialPrivacy()
         && !all.stream().map(TrainingPlan::id).toList().containsAll(run.lineage(all))) {
       privacy = file.claim(OnnxFile.PRIVACY);
       notProved.add(
-          "the privacy guarantee in the file's metadata, because it counts earlier runs that are not here");
+          "the privacy guarantee in the file's metadata, because it counts earlier runs that are not here. The file claims: '%.1000s'"
+              .formatted(PlainText.line(privacy)));
     }
     if (!run.dataSpec().columns().isEmpty() && !file.preprocesses()) {
       notProved.add("the preprocessing, because this file leaves it to its caller (--bare)");

@@ -127,7 +127,13 @@ class ModelVerifierTest {
     assertFails(Status.UNCHECKED, "personal model");
 
     OnnxFile.write(packed, CoppiceVersion.read(), file, /* isBare= */ true);
-    assertThat(verdict().notProved()).anyMatch(what -> what.contains("--bare"));
+    assertThat(verdict().notProved())
+        .anyMatch(what -> what.contains("--bare"))
+        .noneMatch(what -> what.contains("initial weights"));
+
+    replay("magnitude");
+    write(packed);
+    assertThat(verdict().notProved()).anyMatch(what -> what.contains("the operator supplied them"));
   }
 
   private void replay(String bundle) throws Exception {

@@ -94,7 +94,10 @@ class NoiseByDefaultTest extends CoalitionStory {
     assertThat(
             CommandRun.output(
                 (Object[]) (check + " --bundle " + operator.file("second/proof")).split(" ")))
-        .contains("model.onnx is verified", "Not proved: the privacy guarantee in the file");
+        .contains(
+            "model.onnx is verified",
+            "Not proved: the privacy guarantee in the file",
+            "The file claims: ");
     assertQuestions(4);
     assertThat(joins.values())
         .allSatisfy(
