@@ -129,7 +129,7 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, none, prunefl, snip, surgeon, units.
+          --policies snip,nope           | --policies: There is no pruning policy 'nope'; choose from iterative, magnitude, none, prunefl, snip, surgeon, units.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
           --policies prunefl,iterative --rounds 30 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 30.
