@@ -698,7 +698,8 @@
           <parameters>true</parameters>
           <showWarnings>true</showWarnings>
           <compilerArgs>
-            <arg>-Xlint:all,-processing,-serial,-classfile,-options,-this-escape,-try</arg>
+            <!-- Code from protoc falls through. Error Prone checks that in ours. -->
+            <arg>-Xlint:all,-fallthrough,-processing,-serial,-classfile,-options,-this-escape,-try</arg>
             <arg>--add-modules</arg>
             <arg>jdk.incubator.vector</arg>
             <!-- Otherwise each program links its concatenations at run time, which slows its start. -->

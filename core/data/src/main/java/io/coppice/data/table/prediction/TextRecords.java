@@ -186,6 +186,7 @@ public final class TextRecords {
     throw new DataFormatException("is neither JSON nor a CSV header with the model's columns");
   }
 
+  @SuppressWarnings("removal") // FastCSV has no other way to accept text after a closing quote
   private static List<String> cells(String line, char separator) {
     try (Stream<List<String>> records =
         CsvReader.builder()

@@ -4,6 +4,7 @@ import de.siegmar.fastcsv.reader.CsvParseException;
 import de.siegmar.fastcsv.reader.CsvReader;
 import de.siegmar.fastcsv.reader.CsvReader.CsvReaderBuilder;
 import de.siegmar.fastcsv.reader.CsvRecord;
+import de.siegmar.fastcsv.reader.FieldMismatchStrategy;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.table.TableOptions;
@@ -133,13 +134,14 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
   record Separated(Path file, String encoding, String separator, boolean isStrict)
       implements Lines {
     @Override
+    @SuppressWarnings("removal") // FastCSV has no other way to accept text after a closing quote
     public Stream<Line> read() throws IOException {
       char mark = separator.charAt(0);
       CsvReaderBuilder parser =
           CsvReader.builder()
               .fieldSeparator(mark)
-              .allowExtraFields(true)
-              .allowMissingFields(true)
+              .extraFieldStrategy(FieldMismatchStrategy.IGNORE)
+              .missingFieldStrategy(FieldMismatchStrategy.IGNORE)
               .allowExtraCharsAfterClosingQuote(true);
       // In this form, split needs no regular expression.
       String quoted = (Character.isLetterOrDigit(mark) ? "" : "\\") + mark;
