@@ -2,11 +2,13 @@
 
     python tests/benchmarks/attacked_sums.py NETWORK SAMPLES ROUNDSxSTEPS ...      such as: lenet 50 150x5 8x100
 
-NETWORK is lenet, batch-norm, or whole, whose first convolution covers the whole image. Each partner has SAMPLES digits,
-or images from the CIFAR-10 batch that the variable CIFAR names. The attacker reads every sum without rounding.
+NETWORK is lenet, batch-norm, or whole, whose first convolution covers the whole image. Each partner
+has SAMPLES digits, or images from the CIFAR-10 batch that the variable CIFAR names. The attacker
+reads every sum without rounding.
 
-* exposed: the share of samples that a neuron's update shows by itself, in the first layer that sees a whole sample.
-  With 'whole' these are the images, and otherwise their hidden features. Strangers show how often that is chance.
+* exposed: the share of samples that a neuron's update shows by itself, in the first layer that sees
+  a whole sample. With 'whole' these are the images, and otherwise their hidden features. Strangers
+  show how often that is chance.
 * AUC: how well the sums, or the final model alone, tell members from strangers. Guessing gives 0.5.
 """
 

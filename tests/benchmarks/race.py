@@ -1,9 +1,11 @@
-"""The README's race on a thin link, in which each contestant gets its best settings. Needs a quiet Linux machine.
+"""The README's race on a thin link, in which each contestant gets its best settings. Needs a quiet
+Linux machine.
 
     python3 tests/benchmarks/race.py RESULTS
 
-Seed 0 chooses the local steps and the server optimiser that reach accuracy 0.97 first. Only those are repeated with other seeds.
-RESULTS keeps finished runs, so the same command resumes. All runs together take half an hour.
+Seed 0 chooses the local steps and the server optimiser that reach accuracy 0.97 first. Only those
+are repeated with other seeds. RESULTS keeps finished runs, so the same command resumes. All runs
+together take half an hour.
 """
 
 import itertools
@@ -32,7 +34,10 @@ LONGEST_SECONDS = 300
 
 
 def follow(options, limit):
-    """Runs until the last target or for `limit` seconds. Reads the figures from the page, which includes the warm start."""
+    """Runs until the last target or for `limit` seconds.
+
+    Reads the figures from the page, which includes the warm start.
+    """
     with Trial(None, None, None) as trial:
         page, run = trial.start(OURS, *f"{options} {RACE}".split()).wait_for(r"(http://[^/]+)\S*?(comparison-[\w-]+)").groups()
         rounds = {}

@@ -1,8 +1,10 @@
-"""Runs examples/resnet in five ways, and plots accuracy against a partner's bytes. Needs Linux, torchvision and matplotlib.
+"""Runs examples/resnet in five ways, and plots accuracy against a partner's bytes. Needs Linux,
+torchvision and matplotlib.
 
     python tests/benchmarks/resnet.py RESULTS CIFAR-10
 
-RESULTS gets the plot, and keeps finished runs, so the same command resumes. The runs take about an hour on two cores.
+RESULTS gets the plot, and keeps finished runs, so the same command resumes. The runs take about an
+hour on two cores.
 """
 
 import json
