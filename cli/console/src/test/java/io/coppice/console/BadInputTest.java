@@ -133,7 +133,7 @@ class BadInputTest {
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
           --policies prunefl,iterative --rounds 30 | pruning.policy: Iterative pruning prunes 20 times in the first half of a run, so the run needs at least 40 rounds, not 30.
-          --policies none,prunefl --max-size 20kB | --policies: none of them cuts to a budget; add units, or leave the budget out.
+          --policies none,prunefl --max-size 20kB | --policies: none of them cuts to a size limit; add units, or leave the size limit out.
           --accuracies 0.9,1.5           | --accuracies has 1.5; they must be above 0 and at most 1.
           --rounds 0                     | --rounds is 0; it must be a whole number of at least 1.
           """)

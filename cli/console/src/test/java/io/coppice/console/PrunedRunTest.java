@@ -88,7 +88,7 @@ class PrunedRunTest {
   }
 
   @Test
-  void theFileFitsTheBudgetAndTheAuditRepeatsTheCut() throws Exception {
+  void theFileFitsTheSizeLimitAndTheAuditRepeatsTheCut() throws Exception {
     Path data = Files.write(temporary.resolve("data.csv"), table(600, 1));
     String log = "--dir=" + temporary.resolve("log");
     Path result = temporary.resolve("result");
@@ -112,7 +112,7 @@ class PrunedRunTest {
     assertThat(Files.size(result.resolve("model.onnx"))).isBetween(7_000L, 9_000L);
     assertThat(result.resolve("model.onnx.card.html"))
         .content()
-        .contains("Device budget<dd>--max-size 9kB", "Multiplications<dd>", "as C code");
+        .contains("Size limit<dd>--max-size 9kB", "Multiplications<dd>", "as C code");
     assertThat(early).contains("does not fit --max-size 9kB");
     assertThat(
             CommandRun.output(

@@ -12,8 +12,8 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.Precision;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.view.PrivacyGuarantee;
@@ -147,7 +147,7 @@ public final class ModelVerifier {
   }
 
   private Difference smallestDifference(String privacy) throws IOException {
-    DeviceBudget budget = DeviceBudget.of(run.definition());
+    SizeLimit sizeLimit = SizeLimit.of(run.definition());
     // Files state the class shares only after a run of statistics, which a bundle does not show.
     DataSpec data = run.dataSpec();
     List<DataSpec> specs =
@@ -157,7 +157,7 @@ public final class ModelVerifier {
       for (DataSpec spec : specs) {
         TrainedModel exact = TrainedModels.of(run, model, spec, privacy);
         if (matches(exact, found)
-            || matchesCopy(budget.rounded(exact), found)
+            || matchesCopy(sizeLimit.rounded(exact), found)
             || matchesCopy(exact, found)) {
           return Difference.NONE;
         }
@@ -171,7 +171,7 @@ public final class ModelVerifier {
     TrainedModel stored =
         file.claim(OnnxFile.PRECISION).equals(Precision.FLOAT32.name())
             ? RoundedModel.of(model, Precision.FLOAT32)
-            : DeviceBudget.of(run.definition()).rounded(model);
+            : SizeLimit.of(run.definition()).rounded(model);
     found.add(file.compareWith(CompactModel.of(stored), version));
     found.add(file.compareWith(stored, version));
     return found.contains(Difference.NONE);

@@ -19,8 +19,8 @@ import io.coppice.learning.onnx.PreparationGraph;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.training.Blend;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
@@ -148,7 +148,7 @@ class ModelVerifierTest {
     }
     String privacy = String.join(" ", PrivacyGuarantee.of(run, List::of).ofModel());
     exact = TrainedModels.of(run, models.getLast(), run.dataSpec(), privacy);
-    packed = DeviceBudget.of(run.definition()).rounded(exact);
+    packed = SizeLimit.of(run.definition()).rounded(exact);
   }
 
   private void write(TrainedModel model) throws IOException {

@@ -47,8 +47,8 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.Magnitude;
@@ -357,7 +357,7 @@ public final class Continuation {
     }
     if (POLICY.is(definition, Magnitude.NAME)) {
       rest = rest.with(ROUNDS, Math.max(rounds, Magnitude.MIN_ROUNDS));
-    } else if (rounds < UnitPruning.MIN_ROUNDS && DeviceBudget.of(definition).isSet()) {
+    } else if (rounds < UnitPruning.MIN_ROUNDS && SizeLimit.of(definition).isSet()) {
       // Add rounds to finish pruning, because the model may still exceed the device's limits.
       rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS);
     } else if (rounds < UnitPruning.MIN_ROUNDS) {
@@ -380,7 +380,7 @@ public final class Continuation {
     }
 
     boolean cuts =
-        isCut(earlier) && !DeviceBudget.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
+        isCut(earlier) && !SizeLimit.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
     return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);
   }
 

@@ -17,8 +17,8 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.run.Algorithm;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Setting;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.Surgeon;
@@ -273,10 +273,10 @@ public final class Overrides {
   }
 
   /** The user's limits on the model's size and multiplications; unlimited by default. */
-  public DeviceBudget budget() {
-    return new DeviceBudget(
-        get(Settings.MAX_SIZE).orElse(DeviceBudget.UNLIMITED),
-        get(Settings.MAX_MACS).orElse(DeviceBudget.UNLIMITED));
+  public SizeLimit sizeLimit() {
+    return new SizeLimit(
+        get(Settings.MAX_SIZE).orElse(SizeLimit.UNLIMITED),
+        get(Settings.MAX_MACS).orElse(SizeLimit.UNLIMITED));
   }
 
   /** Whether the user asks for secure aggregation. */

@@ -7,8 +7,8 @@ import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
+import io.coppice.run.SizeLimit;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -34,20 +34,20 @@ record PhotoStart(MobileNet network, Shape input) {
   private static final int OTHER_BYTES = 12_000;
 
   static PhotoStart of(Overrides given) {
-    DeviceBudget budget = given.budget();
-    if (budget.isSet() && given.get(POLICY).equals(Optional.of(RunDefinition.NO_PRUNING))) {
-      return dense(budget, DataDefaults.input(given));
+    SizeLimit sizeLimit = given.sizeLimit();
+    if (sizeLimit.isSet() && given.get(POLICY).equals(Optional.of(RunDefinition.NO_PRUNING))) {
+      return dense(sizeLimit, DataDefaults.input(given));
     }
-    MobileNet network = network(budget);
+    MobileNet network = network(sizeLimit);
     return new PhotoStart(
-        network, DataDefaults.input(given).orElseGet(() -> input(network, budget)));
+        network, DataDefaults.input(given).orElseGet(() -> input(network, sizeLimit)));
   }
 
   /**
    * Picks the widest truncated network, and then the largest input, that fit the device without
    * pruning. If nothing fits, it picks the smallest of both.
    */
-  private static PhotoStart dense(DeviceBudget budget, Optional<Shape> input) {
+  private static PhotoStart dense(SizeLimit sizeLimit, Optional<Shape> input) {
     List<PhotoStart> starts =
         Stream.of(MobileNet.SHORT_025, MobileNet.SHORT_050, MobileNet.SHORT_075)
             .flatMap(
@@ -56,7 +56,7 @@ record PhotoStart(MobileNet network, Shape input) {
                         .mapToObj(side -> new PhotoStart(network, input.orElse(square(side)))))
             .toList();
     return starts.reversed().stream()
-        .filter(start -> MobileNet.takes(start.input) && budget.holds(start.footprint()))
+        .filter(start -> MobileNet.takes(start.input) && sizeLimit.holds(start.footprint()))
         .findFirst()
         .orElse(starts.getFirst());
   }
@@ -66,14 +66,14 @@ record PhotoStart(MobileNet network, Shape input) {
     return new Footprint(OTHER_BYTES + NetworkSize.of(stack).bytes(), stack.multiplications());
   }
 
-  private static MobileNet network(DeviceBudget budget) {
-    if (!budget.isSet()) {
+  private static MobileNet network(SizeLimit sizeLimit) {
+    if (!sizeLimit.isSet()) {
       return MobileNet.LONG;
     }
-    if (budget.maxMacs() < 1_500_000 || budget.maxBytes() < 25_000) {
+    if (sizeLimit.maxMacs() < 1_500_000 || sizeLimit.maxBytes() < 25_000) {
       return MobileNet.SHORT_025;
     }
-    return budget.maxMacs() < 5_000_000 || budget.maxBytes() < 70_000
+    return sizeLimit.maxMacs() < 5_000_000 || sizeLimit.maxBytes() < 70_000
         ? MobileNet.SHORT_050
         : MobileNet.SHORT_075;
   }
@@ -83,13 +83,13 @@ record PhotoStart(MobileNet network, Shape input) {
    * which the network, pruned to the file size limit, still has too many multiplications; further
    * pruning removes the excess. If there is no such size, it picks the largest.
    */
-  private static Shape input(MobileNet network, DeviceBudget budget) {
-    if (!budget.isSet()) {
+  private static Shape input(MobileNet network, SizeLimit sizeLimit) {
+    if (!sizeLimit.isSet()) {
       return MobileNet.DEFAULT_INPUT;
     }
     return square(
         IntStream.of(SIDES)
-            .filter(side -> multiplications(network, side, budget) > budget.maxMacs())
+            .filter(side -> multiplications(network, side, sizeLimit) > sizeLimit.maxMacs())
             .findFirst()
             .orElse(SIDES[SIDES.length - 1]));
   }
@@ -102,9 +102,9 @@ record PhotoStart(MobileNet network, Shape input) {
    * Estimates the multiplications after pruning to the size limit. Keeping a share s of the weights
    * keeps about s^(2/3) of the multiplications. That does not hold for a small s, so s is clamped.
    */
-  private static double multiplications(MobileNet network, int side, DeviceBudget budget) {
+  private static double multiplications(MobileNet network, int side, SizeLimit sizeLimit) {
     LayerStack stack = network.withoutWeights(square(side)).withHead(2).stack();
-    double share = (double) budget.maxBytes() / NetworkSize.of(stack).bytes();
+    double share = (double) sizeLimit.maxBytes() / NetworkSize.of(stack).bytes();
     return stack.multiplications() * StrictMath.pow(Math.clamp(share, 0.45, 1), 2.0 / 3);
   }
 }

@@ -19,9 +19,9 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Choice;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.PruneFl;
@@ -148,8 +148,8 @@ final class PruningDefaults {
    * @param run a partial definition in which data, network and rounds are already set
    */
   static List<Choice<?>> of(TrainingRun run) {
-    if (DeviceBudget.of(run).isSet() && ImportedNetwork.hasLayers(run)) {
-      return withinBudget(run, TrainingPlan.architecture(run).stack());
+    if (SizeLimit.of(run).isSet() && ImportedNetwork.hasLayers(run)) {
+      return withinSizeLimit(run, TrainingPlan.architecture(run).stack());
     }
     if (Settings.isTiny(run)) {
       return none("the network is small already");
@@ -175,11 +175,11 @@ final class PruningDefaults {
    *
    * @param start the network's layers, without the units that earlier runs have pruned
    */
-  static List<Choice<?>> withinBudget(TrainingRun run, LayerStack start) {
-    if (DeviceBudget.ofNetwork(run).holds(start)) {
-      return none("the network fits the budget");
+  static List<Choice<?>> withinSizeLimit(TrainingRun run, LayerStack start) {
+    if (SizeLimit.ofNetwork(run).holds(start)) {
+      return none("the network fits the size limit");
     }
-    Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the budget");
+    Choice<?> policy = new Choice<>(POLICY, UnitPruning.NAME, "the network exceeds the size limit");
     return run.getModel() == null && isCutAtOnce(run, TrainingPlan.architecture(run))
         ? List.of(policy, AT_ONCE)
         : List.of(policy);

@@ -36,7 +36,7 @@ public final class RunPlanner {
           TrainingDefaults::chooseTiny,
           TrainingDefaults::chooseForConv2,
           TrainingDefaults::chooseLongRounds,
-          BudgetDefaults::choose,
+          SizeLimitDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
           Simulation::chooseCost,
@@ -57,7 +57,7 @@ public final class RunPlanner {
     RunDraft draft = new RunDraft(given, facts);
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
-    BudgetDefaults.check(draft, run);
+    SizeLimitDefaults.check(draft, run);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);

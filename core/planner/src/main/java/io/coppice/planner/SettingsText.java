@@ -97,7 +97,7 @@ public final class SettingsText {
       case UnitPruning.NAME ->
           "Pruning removes whole neurons and channels"
               + (pruning.getTargetCost() == null
-                  ? ", until the model fits the budget."
+                  ? ", until the model fits the size limit."
                   : ", until about %.0f %% of the network is left."
                       .formatted(100 * pruning.getTargetCost()));
 

@@ -25,10 +25,10 @@ import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Iterative;
 import io.coppice.run.policy.PruneFl;
@@ -203,25 +203,25 @@ public final class TrainingDefaults {
         !given.get(POLICY).stream().allMatch(RunDefinition.NO_PRUNING::equals)
             || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent()
             || given.get(INITIAL_PRUNING).orElse(false);
-    if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsBudget(draft)) {
+    if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsSizeLimit(draft)) {
       return;
     }
     boolean showsPruning = purpose.hasBundledData() && !draft.isPrivate();
     boolean suits =
         draft.facts().data().isPresent()
             && Collections.max(run.getArchitecture().getInputShape()) <= SMALL_IMAGE;
-    if (DeviceBudget.of(run).isSet() || (suits && !showsPruning)) {
+    if (SizeLimit.of(run).isSet() || (suits && !showsPruning)) {
       draft.choose(NETWORK, Architecture.TINY, "it learns small images with few weights");
     }
   }
 
-  private static boolean fitsBudget(RunDraft draft) {
-    if (!DeviceBudget.of(new DefinitionBuilder(draft).before(FILE)).isSet()) {
+  private static boolean fitsSizeLimit(RunDraft draft) {
+    if (!SizeLimit.of(new DefinitionBuilder(draft).before(FILE)).isSet()) {
       return true;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
-      return DeviceBudget.of(run).holds(Footprint.of(run, TrainingPlan.architecture(run)));
+      return SizeLimit.of(run).holds(Footprint.of(run, TrainingPlan.architecture(run)));
     } catch (IllegalArgumentException _) {
       return false; // the images are too small for the network
     }

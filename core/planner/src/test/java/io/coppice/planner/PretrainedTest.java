@@ -25,8 +25,8 @@ import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.Predictor;
 import io.coppice.protocol.relay.CachedFile;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.LogData;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Repository;
@@ -106,11 +106,11 @@ class PretrainedTest {
     "35kB, none, 256, 80, surgeon",
     "1MB, 20M, 384, 80, none"
   })
-  void aBudgetChoosesTheStart(String size, String macs, int features, int side, String policy)
+  void aSizeLimitChoosesTheStart(String size, String macs, int features, int side, String policy)
       throws IOException {
-    Overrides budget = new Overrides().set("max-size=" + size).set("max-macs=" + macs);
+    Overrides sizeLimit = new Overrides().set("max-size=" + size).set("max-macs=" + macs);
 
-    TrainingRun run = suited(budget, 100, 2).definition();
+    TrainingRun run = suited(sizeLimit, 100, 2).definition();
 
     assertThat(TrainingPlan.architecture(run).layout().prunable().getLast().shape())
         .containsExactly(2, features);
@@ -120,15 +120,15 @@ class PretrainedTest {
 
   @ParameterizedTest
   @CsvSource({"max-macs=4M, 48", "max-macs=2M, 64", "max-size=150kB, 80"})
-  void withoutPruningTheStartFits(String budget, int side) throws IOException {
-    Overrides dense = new Overrides().set(budget).set("pruning.policy=none");
+  void withoutPruningTheStartFits(String sizeLimit, int side) throws IOException {
+    Overrides dense = new Overrides().set(sizeLimit).set("pruning.policy=none");
 
     assertThat(suited(dense, 100, 2).definition().getArchitecture().getInputShape())
         .containsExactly(3, side, side);
   }
 
   @Test
-  void aRefusalNamesABudgetThatWorks() throws IOException {
+  void aRefusalNamesASizeLimitThatWorks() throws IOException {
     Overrides tiny = new Overrides().set("max-size=1kB").set("max-macs=1k");
     String refusal = catchThrowableOfType(UserError.class, () -> suited(tiny, 64, 2)).getMessage();
     Matcher least = Pattern.compile("meet is --max-size (\\S+) --max-macs (\\w+)").matcher(refusal);
@@ -139,12 +139,11 @@ class PretrainedTest {
     TrainingRun run = suited(named, 64, 2).definition();
 
     LayerStack network = TrainingPlan.architecture(run).stack();
-    assertThat(DeviceBudget.ofNetwork(run).holds(new CuttableChannels(network).smallest()))
-        .isTrue();
+    assertThat(SizeLimit.ofNetwork(run).holds(new CuttableChannels(network).smallest())).isTrue();
   }
 
   @Test
-  void aSeriesCutsAgainOnlyForALowerBudget() throws IOException {
+  void aSeriesCutsAgainOnlyForALowerSizeLimit() throws IOException {
     TrainingPlan first =
         TrainingPlan.of(suited(new Overrides().set("max-size=1MB"), 64, 2).definition(), 0);
 

@@ -42,7 +42,7 @@ import java.util.function.BiFunction;
 final class Writes implements AutoCloseable {
 
   private static final long HEAP = Runtime.getRuntime().maxMemory();
-  private static final int BUDGET_KB = (int) (HEAP / 4 / 1024);
+  private static final int MEMORY_KB = (int) (HEAP / 4 / 1024);
 
   /** The records, and their copy in Kafka's client. */
   private static final int COPIES = 2;
@@ -90,7 +90,7 @@ final class Writes implements AutoCloseable {
   private final WriteQuotas quotas;
   private final Reads reads;
   private final Uploads uploads;
-  private final Semaphore budget = new Semaphore(BUDGET_KB, true);
+  private final Semaphore memory = new Semaphore(MEMORY_KB, true);
   private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
   private final BlockingQueue<Commit> waiting = new LinkedBlockingQueue<>();
   private final RestartingWorker<Writer> writer;
@@ -184,7 +184,7 @@ final class Writes implements AutoCloseable {
       request.connection().reread(whole.bytes());
     }
     if (request.isRepeated()) {
-      // The search waits for the partner's other requests, so it must hold none of the budget.
+      // The search waits for the partner's other requests, so it must not reserve memory yet.
       Mark mark =
           inMemory(
               partner,
@@ -223,11 +223,11 @@ final class Writes implements AutoCloseable {
           Figures.bytes(whole.bytes()),
           Figures.bytes(HEAP));
     }
-    int share = Math.clamp(COPIES * whole.bytes() / 1024, 1, BUDGET_KB);
+    int share = Math.clamp(COPIES * whole.bytes() / 1024, 1, MEMORY_KB);
     // Unchecked records may take more than their share. And a partner must not fill the queue.
     Semaphore turn = turns.computeIfAbsent(partner.name(), _ -> new Semaphore(1, true));
     turn.acquire();
-    budget.acquireUninterruptibly(share);
+    memory.acquireUninterruptibly(share);
     try {
       List<Written> records;
       Map<WriteQuotas.Writer, Long> bytes;
@@ -240,7 +240,7 @@ final class Writes implements AutoCloseable {
       }
       return task.apply(records, bytes).get();
     } finally {
-      budget.release(share);
+      memory.release(share);
     }
   }
 

@@ -11,8 +11,8 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.learning.training.NumberMetrics;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.RunModel;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.TrainedModels;
 import java.util.List;
@@ -59,7 +59,7 @@ record TableScore(
     TrainingPlan run = result.run();
     RunModel last = result.model();
     TrainedModel rounded =
-        DeviceBudget.of(run.definition()).rounded(TrainedModels.of(run, last, run.dataSpec(), ""));
+        SizeLimit.of(run.definition()).rounded(TrainedModels.of(run, last, run.dataSpec(), ""));
     TrainedModel model = CompactModel.of(rounded);
     try (Evaluator evaluator = run.evaluator()) {
       Metrics metrics =

@@ -101,7 +101,7 @@ final class ModelExportCommand extends Subcommand {
         if (written.precision() != Precision.FLOAT32) {
           out.println("For older runtimes, such as OpenCV 4, export with --float.");
         }
-        PrecisionOption.overBudget(card, file).ifPresent(card::warn);
+        PrecisionOption.overSizeLimit(card, file).ifPresent(card::warn);
       }
       out.printf("%s is its model card.%n", card.writeBeside(file));
       if (unknown) {

@@ -10,7 +10,7 @@ import io.coppice.learning.onnx.PackedWeights;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.relay.Coalition;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -75,16 +75,17 @@ final class PrecisionOption {
         .sum();
   }
 
-  /** Warns of a file that exceeds the budget although the default one would fit. */
-  static Optional<Diagnostic> overBudget(ModelCard card, Path file) throws IOException {
-    DeviceBudget budget = card.budget();
-    return Files.size(file) > budget.maxBytes() && budget.holds(budget.rounded(card.model()))
+  /** Warns of a file that exceeds the size limit although the default one would fit. */
+  static Optional<Diagnostic> overSizeLimit(ModelCard card, Path file) throws IOException {
+    SizeLimit sizeLimit = card.sizeLimit();
+    return Files.size(file) > sizeLimit.maxBytes()
+            && sizeLimit.holds(sizeLimit.rounded(card.model()))
         ? Optional.of(
             Diagnostic.warning(
                 "over-budget",
                 "This file does not fit %s; without %s, it would.",
-                budget.options(),
-                budget.holds(card.model()) ? "--full-size" : "--float"))
+                sizeLimit.options(),
+                sizeLimit.holds(card.model()) ? "--full-size" : "--float"))
         : Optional.empty();
   }
 }

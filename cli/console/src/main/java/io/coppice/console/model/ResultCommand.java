@@ -143,7 +143,7 @@ public final class ResultCommand extends Subcommand {
       score.ifPresent(
           text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
       card.roundingLoss().ifPresent(out::println);
-      PrecisionOption.overBudget(card, file).ifPresent(out::println);
+      PrecisionOption.overSizeLimit(card, file).ifPresent(out::println);
       card.rareClasses().forEach(out::println);
       assess(view);
     }

@@ -218,12 +218,12 @@ public final class Comparison {
             "--policies: %s takes over the density of a finished run: add %s.", policy, SOURCE);
       }
     }
-    if (options.given.budget().isSet()
+    if (options.given.sizeLimit().isSet()
         && policies.stream()
             .map(options.given::withPolicy)
-            .noneMatch(variant -> variant.budget().isSet())) {
+            .noneMatch(variant -> variant.sizeLimit().isSet())) {
       throw UserError.badInput(
-          "--policies: none of them cuts to a budget; add units, or leave the budget out.");
+          "--policies: none of them cuts to a size limit; add units, or leave the size limit out.");
     }
 
     for (double accuracy : options.accuracies) {

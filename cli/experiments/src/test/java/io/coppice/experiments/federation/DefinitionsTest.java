@@ -361,7 +361,7 @@ class DefinitionsTest {
           demo iid | small | cost=measured ; does not use measured costs
           demo iid | small | pruning.density=0.3 ; none does not use pruning.density
           demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
-          start 3 OPTIONAL | small | max-size=1kB ; the smallest budget that it can meet is --max-size
+          start 3 OPTIONAL | small | max-size=1kB ; the smallest size limit that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
           start 3 OPTIONAL | none | pruning.policy=prunefl max-size=2kB ; leave --pruning out
           start 3 OPTIONAL | small | - | pruning.density=0.3 ; or use --pruning prunefl

@@ -38,7 +38,9 @@ import java.util.stream.IntStream;
  */
 public final class PackedWeights {
 
-  /** The names of a packed tensor's parts. They are short, because they count in a budget. */
+  /**
+   * The names of a packed tensor's parts. They are short, because they count towards a size limit.
+   */
   private static final Pattern PART = Pattern.compile("(~p\\d+)[A-Za-z]");
 
   /** Levels of which all are active, or of which a bitmap tells the places. */

@@ -90,7 +90,10 @@ public final class CuttableChannels {
     return NetworkSize.of(units.compact(active, stack));
   }
 
-  /** The limit without a budget: the cost if each wide convolution lost a quarter of its inputs. */
+  /**
+   * The target without a size limit: the cost if each wide convolution lost a quarter of its
+   * inputs.
+   */
   public NetworkSize defaultLimit() {
     BitSet active = units.all();
     readers.stream()
@@ -117,7 +120,9 @@ public final class CuttableChannels {
     return obstacles;
   }
 
-  /** The smallest network that a budget may ask for: a third of the channels that can be cut. */
+  /**
+   * The smallest network that a size limit may ask for: a third of the channels that can be cut.
+   */
   public LayerStack smallest() {
     BitSet active = units.all();
     readers.forEach(layer -> keep(layer, group -> Math.max(BLOCK, group.length / 3), active));

@@ -72,7 +72,7 @@ public record CostProfiler(
   /** The times have settled after so many sweeps in a row that change nothing. */
   private static final int SETTLED_SWEEPS = 3;
 
-  /** The times must settle within so many budgets. */
+  /** The times must settle within this multiple of the planned duration. */
   private static final int PATIENCE = 4;
 
   private static final double LEARNING_RATE = 0.01;
@@ -106,12 +106,12 @@ public record CostProfiler(
   /**
    * Measures in the calling thread.
    *
-   * @param budget the time after which measuring ends if the times have settled. After four times
+   * @param duration the time after which measuring ends if the times have settled. After four times
    *     as long it always ends. The first sweep always completes
    * @param cancelled asked before every round
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */
-  public Profile measure(Duration budget, BooleanSupplier cancelled) throws InterruptedException {
+  public Profile measure(Duration duration, BooleanSupplier cancelled) throws InterruptedException {
     Measurement measurement = new Measurement(cancelled);
     long start = System.nanoTime();
     measurement.warmUp();
@@ -123,7 +123,7 @@ public record CostProfiler(
       measurement.sweep();
       sweeps++;
       settled = measurement.total() > before * (1 - SETTLED) ? settled + 1 : 0;
-      share = (double) (System.nanoTime() - start) / budget.toNanos();
+      share = (double) (System.nanoTime() - start) / duration.toNanos();
     } while (share < 1 ? sweeps < MAX_SWEEPS : settled < SETTLED_SWEEPS && share < PATIENCE);
     LOG.info(
         "Measured the cost of a round of {}: {} masks, {} times each",

@@ -493,11 +493,12 @@ class RunViewTest {
   }
 
   @Test
-  void aBudgetRulesOutLargerModelsHoweverGoodTheyAre() {
+  void aSizeLimitRulesOutLargerModelsHoweverGoodTheyAre() {
     RunView harmed = cutTo(280L, 3, right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
 
     assertThat(harmed.resultRound()).isEqualTo(2);
-    assertThat(Assessment.of(harmed).text()).contains("from 0.9300 to 0.8000", "a larger budget");
+    assertThat(Assessment.of(harmed).text())
+        .contains("from 0.9300 to 0.8000", "a larger size limit");
   }
 
   @Test

@@ -11,8 +11,8 @@ import io.coppice.engine.nn.NetworkSize;
 import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
@@ -52,10 +52,10 @@ public final class UnitPruning implements MaskPolicy {
   /** What a weight costs besides its multiplications, because files should shrink as well. */
   private static final int MEMORY_COST = 10;
 
-  /** A budget leaves each linear layer at least so many neurons. */
+  /** A size limit leaves each linear layer at least so many neurons. */
   private static final int MIN_NEURONS = 8;
 
-  /** A budget leaves each convolution at least so many channels, or one block of them. */
+  /** A size limit leaves each convolution at least so many channels, or one block of them. */
   private static final int MIN_CHANNELS = 4;
 
   @Override
@@ -128,7 +128,7 @@ public final class UnitPruning implements MaskPolicy {
         / UnitDecision.cost(units, units.all(), costs);
   }
 
-  /** What remains of a network under the smallest budget that it can meet. */
+  /** What remains of a network under the smallest size limit that it can meet. */
   public static LayerStack least(Architecture network) {
     Units units = Units.of(network.stack());
     return units.compact(
@@ -140,7 +140,9 @@ public final class UnitPruning implements MaskPolicy {
     return 4 * (Integer.SIZE - Integer.numberOfLeadingZeros(classes - 1));
   }
 
-  /** The fewest units that a budget leaves in each group, so that the network can still learn. */
+  /**
+   * The fewest units that a size limit leaves in each group, so that the network can still learn.
+   */
   private static int[] minimums(Units units, int classes) {
     int features = Math.max(MIN_NEURONS, minFeatures(classes));
     int[] head = units.layers().getLast().read();
@@ -233,7 +235,7 @@ public final class UnitPruning implements MaskPolicy {
       BitSet active = masks.active(round.mask());
       double[] importance = masks.importance(round.before(), round.delta());
       return run.definition().getPruning().getTargetCost() == null
-          ? toBudget(active, importance, 1 + all - decisions)
+          ? toSizeLimit(active, importance, 1 + all - decisions)
           : toShare(active, importance, (double) decisions / all);
     }
 
@@ -260,13 +262,13 @@ public final class UnitPruning implements MaskPolicy {
     /**
      * @param remaining decisions, including this one. Each shrinks the network by the same factor
      */
-    private PruningDecision toBudget(BitSet active, double[] importance, int remaining) {
+    private PruningDecision toSizeLimit(BitSet active, double[] importance, int remaining) {
       NetworkSize now = NetworkSize.of(compact(active));
-      NetworkSize budget = DeviceBudget.ofNetwork(run.definition());
+      NetworkSize sizeLimit = SizeLimit.ofNetwork(run.definition());
       NetworkSize limit =
           new NetworkSize(
-              nextLimit(now.bytes(), budget.bytes(), remaining),
-              nextLimit(now.multiplications(), budget.multiplications(), remaining));
+              nextLimit(now.bytes(), sizeLimit.bytes(), remaining),
+              nextLimit(now.multiplications(), sizeLimit.multiplications(), remaining));
       ToDoubleFunction<BitSet> excess = left -> excess(NetworkSize.of(compact(left)), limit);
       int[] blocks = blocks(units);
       int[] least = minimums(units, run.architecture().classes());
@@ -274,7 +276,7 @@ public final class UnitPruning implements MaskPolicy {
       BitSet gentle =
           UnitDecision.decide(units, active, importance, excess, blocks, ample, MAX_DECREASE, 0, 0)
               .active();
-      // The budget wins, even if a layer must lose most of its units at once.
+      // The size limit wins, even if a layer must lose most of its units at once.
       BitSet even =
           UnitDecision.decide(units, gentle, importance, excess, blocks, ample, 1, 0, 0).active();
       // A layer nears its minimum only when no wide layer is left to cut.
@@ -290,11 +292,11 @@ public final class UnitPruning implements MaskPolicy {
               (double) left.multiplications()));
     }
 
-    /** The limit after the first of so many equal steps from a size down to the budget. */
-    private static long nextLimit(long size, long budget, int steps) {
-      return size <= budget
-          ? budget
-          : (long) (budget * StrictMath.pow((double) size / budget, 1 - 1.0 / steps));
+    /** The limit after the first of so many equal steps from a size down to the size limit. */
+    private static long nextLimit(long size, long sizeLimit, int steps) {
+      return size <= sizeLimit
+          ? sizeLimit
+          : (long) (sizeLimit * StrictMath.pow((double) size / sizeLimit, 1 - 1.0 / steps));
     }
 
     /** The sum of the shares by which a network exceeds each limit; 0 if it fits. */

@@ -12,10 +12,10 @@ import io.coppice.learning.onnx.MobileNet;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Algorithm;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
@@ -518,11 +518,11 @@ public final class Settings {
                   "pruning.share",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
                   "0.2",
-                  "Share of the network's cost that units leaves without a budget")
+                  "Share of the network's cost that units leaves without a size limit")
               .in("pruning.targetCost")
               .otherwise(
                   run ->
-                      run.getPruning().getPolicy().equals("units") && !DeviceBudget.of(run).isSet()
+                      run.getPruning().getPolicy().equals("units") && !SizeLimit.of(run).isSet()
                           ? 0.2
                           : null));
 

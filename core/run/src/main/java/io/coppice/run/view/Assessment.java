@@ -8,7 +8,7 @@ import io.coppice.data.ImageFit;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.engine.nn.Architecture;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.run.validation.ValidationScore;
@@ -47,7 +47,7 @@ public record Assessment(Level level, String text) {
     SKIPPED,
     /** The pruned model is clearly worse than a larger one was, or misses a class. */
     OVERPRUNED,
-    /** The run has ended before its model fitted the budget. */
+    /** The run has ended before its model fitted the size limit. */
     OVERSIZED,
     /** The last model is bad. The best one may still be of use. */
     WORSE,
@@ -72,12 +72,12 @@ public record Assessment(Level level, String text) {
   }
 
   private static Assessment withSize(RunView run, Assessment model) {
-    if (!run.endedOverBudget()) {
+    if (!run.endedOverSizeLimit()) {
       return model;
     }
     String text =
         "The run ended before its model fitted %s, so no partner takes it. %s"
-            .formatted(DeviceBudget.of(run.run().definition()).options(), model.text);
+            .formatted(SizeLimit.of(run.run().definition()).options(), model.text);
     return new Assessment(Collections.max(List.of(model.level, Level.OVERSIZED)), text.strip());
   }
 
@@ -228,7 +228,7 @@ public record Assessment(Level level, String text) {
     if (larger.isPresent() && best.isClearlyAbove(larger.get().error())) {
       return new Assessment(
           Level.OVERPRUNED,
-          "The model has not recovered from pruning: %s. Try a larger budget, or --pruning none."
+          "The model has not recovered from pruning: %s. Try a larger size limit, or --pruning none."
               .formatted(change("validation error", larger.get().error(), best.error())));
     }
     ValidationScore last = curve.newest().orElseThrow();
@@ -300,14 +300,14 @@ public record Assessment(Level level, String text) {
   }
 
   private static String remedy(TrainingPlan run) {
-    // A budget alone would choose the tiny network, however large it is.
+    // A size limit alone would choose the tiny network, however large it is.
     String network = run.definition().getArchitecture().getNetwork();
     String model =
         List.of("lenet5", Architecture.TINY).contains(network) && run.continuesFrom().isEmpty()
             ? " and --model lenet5"
             : "";
-    if (DeviceBudget.of(run.definition()).isSet()) {
-      return " Try a larger budget%s, or more rounds.".formatted(model);
+    if (SizeLimit.of(run.definition()).isSet()) {
+      return " Try a larger size limit%s, or more rounds.".formatted(model);
     }
     PruningPolicy pruning = run.definition().getPruning();
     String setting =

@@ -10,7 +10,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.MaskPublished;
@@ -77,8 +77,8 @@ public record PruningSavings(String title, List<Row> rows, String note) {
     List<Row> rows = new ArrayList<>();
     if (!summed(view).isEmpty() && view.mask().filter(mask -> mask.density() < 1).isPresent()) {
       rows.addAll(traffic(view));
-      DeviceBudget budget = DeviceBudget.of(view.run().definition());
-      model.ifPresent(pruned -> rows.addAll(size(budget.rounded(pruned))));
+      SizeLimit sizeLimit = SizeLimit.of(view.run().definition());
+      model.ifPresent(pruned -> rows.addAll(size(sizeLimit.rounded(pruned))));
     }
     boolean hasZeros =
         model

@@ -18,9 +18,9 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.pruning.CostModel;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.EvaluationRecords;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
@@ -142,7 +142,7 @@ public final class RunView implements AutoCloseable {
   private final ValidationCurve validation;
   private final CostModel cost;
 
-  /** Null unless the run cuts to a budget. */
+  /** Null unless the run cuts to a size limit. */
   private MaskPublished newestCut;
 
   private final Map<String, InitialPruningProgress> initialPruning = new HashMap<>();
@@ -349,7 +349,7 @@ public final class RunView implements AutoCloseable {
 
   private void take(MaskPublished mask) {
     masks.put(mask.getEffectiveRound(), MaskSize.of(run, mask));
-    newestCut = cutsToBudget() ? mask : null;
+    newestCut = cutsToSizeLimit() ? mask : null;
   }
 
   private void takeMetric(Object observed, long at) {
@@ -590,7 +590,9 @@ public final class RunView implements AutoCloseable {
     return protection;
   }
 
-  /** How much of the run's own budget its sums have used; empty without differential privacy. */
+  /**
+   * How much of the run's privacy budget its sums have used; empty without differential privacy.
+   */
   public Optional<String> spent() {
     if (!run.hasDifferentialPrivacy()) {
       return Optional.empty();
@@ -768,7 +770,7 @@ public final class RunView implements AutoCloseable {
 
   private Optional<RoundProgress> startIfBetter(MetricsSummary trained) {
     MaskSize mask = masks.get(0);
-    boolean mayKeepUncut = mayBeCutUnasked() && !cutsToBudget();
+    boolean mayKeepUncut = mayBeCutUnasked() && !cutsToSizeLimit();
     return comparableStart()
         .filter(
             start ->
@@ -823,31 +825,31 @@ public final class RunView implements AutoCloseable {
 
   private boolean isSmall(double density) {
     double last = newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
-    return density <= (cutsToBudget() ? last : LARGER * last);
+    return density <= (cutsToSizeLimit() ? last : LARGER * last);
   }
 
-  /** Whether the run has trained, but was ended before its cuts had reached the budget. */
-  boolean endedOverBudget() {
+  /** Whether the run has trained, but was ended before its cuts had reached the size limit. */
+  boolean endedOverSizeLimit() {
     int last = lastClosedRound();
     if (newestCut == null || finished().isEmpty() || last < 0 || last >= run.lastRound()) {
       return false;
     }
     Mask mask = LogTensors.fromLog(run.layout(), newestCut.getLayers());
-    return !DeviceBudget.ofNetwork(run.definition())
+    return !SizeLimit.ofNetwork(run.definition())
         .holds(CompactModel.network(run.architecture(), mask).stack());
   }
 
   /** Such a run cuts until the model fits, so no model with more weights than the last one does. */
-  private boolean cutsToBudget() {
-    return DeviceBudget.of(run.definition()).isSet()
+  private boolean cutsToSizeLimit() {
+    return SizeLimit.of(run.definition()).isSet()
         && List.of(UnitPruning.NAME, Surgeon.NAME)
             .contains(run.definition().getPruning().getPolicy());
   }
 
   /**
    * The round that validation has chosen; it may lack a test. Otherwise the best of the small
-   * models, unless one from before a cut is clearly better and no budget forbids it. Empty if no
-   * round was evaluated.
+   * models, unless one from before a cut is clearly better and no size limit forbids it. Empty if
+   * no round was evaluated.
    */
   public Optional<RoundProgress> bestTrainedRound() {
     if (isChosenByValidation()) {
@@ -864,7 +866,7 @@ public final class RunView implements AutoCloseable {
         .filter(
             best ->
                 small.isPresent()
-                    && !cutsToBudget()
+                    && !cutsToSizeLimit()
                     && small.get().verdict().get().scoresClearlyBelow(best.verdict().get()))
         .or(() -> small);
   }

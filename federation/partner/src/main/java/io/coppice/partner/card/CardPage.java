@@ -129,7 +129,7 @@ final class CardPage {
         new Fact("Date", card.path("trained").asText().replaceFirst("T.*", "")),
         new Fact("Network", blend + card.path("network").asText() + ", " + parameters),
         size(card),
-        new Fact("Device budget", ModelCard.budget(card).options()),
+        new Fact("Size limit", ModelCard.sizeLimit(card).options()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
         new Fact("Rounding", Rounding.describe(card).orElse("")),
         new Fact(

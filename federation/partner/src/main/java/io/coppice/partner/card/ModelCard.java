@@ -30,8 +30,8 @@ import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.solve.NoveltyDetector;
 import io.coppice.learning.training.Predictor;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
@@ -137,7 +137,7 @@ public record ModelCard(
                     .put("prunedSince", model.mask().density() < found.evaluated().getDensity())));
     json.set("pruning", PruningSavings.of(view, Optional.of(model)).json());
     run.algorithm().remarks(run, model).forEach(card::warn);
-    card.note(DeviceBudget.of(run.definition()));
+    card.note(SizeLimit.of(run.definition()));
     Assessment assessment = Assessment.of(view);
     boolean isBest = view.bestRound().filter(best -> best.round() == model.round()).isPresent();
     Integer width = run.definition().getArchitecture().getWidth();
@@ -174,19 +174,19 @@ public record ModelCard(
     return card;
   }
 
-  private void note(DeviceBudget budget) {
-    if (budget.maxBytes() != DeviceBudget.UNLIMITED) {
-      json.put("maxSize", budget.maxBytes());
+  private void note(SizeLimit sizeLimit) {
+    if (sizeLimit.maxBytes() != SizeLimit.UNLIMITED) {
+      json.put("maxSize", sizeLimit.maxBytes());
     }
-    if (budget.maxMacs() != DeviceBudget.UNLIMITED) {
-      json.put("maxMacs", budget.maxMacs());
+    if (sizeLimit.maxMacs() != SizeLimit.UNLIMITED) {
+      json.put("maxMacs", sizeLimit.maxMacs());
     }
-    if (budget.isSet() && !budget.holds(budget.rounded(model))) {
+    if (sizeLimit.isSet() && !sizeLimit.holds(sizeLimit.rounded(model))) {
       warn(
           Diagnostic.warning(
               "over-budget",
               "This model does not fit %s, because it is from before the last pruning.",
-              budget.options()));
+              sizeLimit.options()));
     }
   }
 
@@ -195,7 +195,7 @@ public record ModelCard(
    * score that model.
    */
   public ModelCard rounded() {
-    TrainedModel rounded = budget().rounded(model);
+    TrainedModel rounded = sizeLimit().rounded(model);
     if (rounded.precision() == model.precision()) {
       return this;
     }
@@ -285,14 +285,14 @@ public record ModelCard(
   }
 
   /** The limits on size and multiplications that the model's run has set. */
-  public DeviceBudget budget() {
-    return budget(json);
+  public SizeLimit sizeLimit() {
+    return sizeLimit(json);
   }
 
-  static DeviceBudget budget(JsonNode card) {
-    return new DeviceBudget(
-        card.path("maxSize").asLong(DeviceBudget.UNLIMITED),
-        card.path("maxMacs").asLong(DeviceBudget.UNLIMITED));
+  static SizeLimit sizeLimit(JsonNode card) {
+    return new SizeLimit(
+        card.path("maxSize").asLong(SizeLimit.UNLIMITED),
+        card.path("maxMacs").asLong(SizeLimit.UNLIMITED));
   }
 
   /**
@@ -306,9 +306,10 @@ public record ModelCard(
             Figures.bytes(Footprint.of(model).bytes()),
             Figures.count(json.path("multiplications").asLong(), "multiplication"),
             Figures.digits(1000 * json.path("secondsPerAnswer").asDouble(), 2),
-            budget().isSet()
+            sizeLimit().isSet()
                 ? " That %s %s."
-                    .formatted(budget().holds(model) ? "fits" : "does NOT fit", budget().options())
+                    .formatted(
+                        sizeLimit().holds(model) ? "fits" : "does NOT fit", sizeLimit().options())
                 : "",
             json.has("ramBytes")
                 ? " In C, it needs %s of RAM, with its input."

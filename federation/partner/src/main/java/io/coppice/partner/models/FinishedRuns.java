@@ -9,7 +9,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.UnreadableLogException;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
@@ -143,7 +143,7 @@ final class FinishedRuns {
         view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
       }
       int round = chooseRound(view);
-      DeviceBudget budget = DeviceBudget.of(run.definition());
+      SizeLimit sizeLimit = SizeLimit.of(run.definition());
       // A negative round means that the run's initial model was its best. The owner may have
       // rejected that model before, so offer it again only if the one in use exceeds the size or
       // compute limit.
@@ -151,14 +151,14 @@ final class FinishedRuns {
           || (round < 0
               && (KnownNetwork.hasPublicStart(run.definition())
                   || (store.bestOf(series).isPresent()
-                      && store.bestBeyond(series, budget).isEmpty())))) {
+                      && store.bestBeyond(series, sizeLimit).isEmpty())))) {
         var _ = assess(view);
         sayNoGain(run);
-        warnIfTooLarge(series, budget);
+        warnIfTooLarge(series, sizeLimit);
         return true;
       }
       handOver(view, round, series, taker);
-      warnIfTooLarge(series, budget);
+      warnIfTooLarge(series, sizeLimit);
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
         return false; // the final pruning mask may not be published yet
@@ -178,11 +178,11 @@ final class FinishedRuns {
     return true;
   }
 
-  private void warnIfTooLarge(String series, DeviceBudget budget) {
+  private void warnIfTooLarge(String series, SizeLimit sizeLimit) {
     String kept = "You keep model %s, although it does not fit %s.";
     store
-        .bestBeyond(series, budget)
-        .ifPresent(name -> say.warning("over-budget", kept, name, budget.options()));
+        .bestBeyond(series, sizeLimit)
+        .ifPresent(name -> say.warning("over-budget", kept, name, sizeLimit.options()));
   }
 
   private Assessment.Level assess(RunView view) {
@@ -221,10 +221,10 @@ final class FinishedRuns {
       return;
     }
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view).rounded();
-    if (!card.budget().holds(card.model())) {
+    if (!card.sizeLimit().holds(card.model())) {
       say.info(
           "Run %s ended before its model fitted %s, so nothing changes for you.",
-          run.id(), card.budget().options());
+          run.id(), card.sizeLimit().options());
       return;
     }
     replay.growingSums().ifPresent(card::warn);

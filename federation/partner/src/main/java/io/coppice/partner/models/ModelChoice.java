@@ -13,7 +13,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -74,11 +74,11 @@ record ModelChoice(
     }
     // A lower limit on model size or compute justifies a worse score. It must not override the
     // checks above, or the operator could bypass them by lowering the limit.
-    DeviceBudget budget = common.budget();
+    SizeLimit sizeLimit = common.sizeLimit();
     boolean isOutgrown =
         objection.isEmpty()
             && best.isPresent()
-            && ModelStore.exceeds(store.common(best.get()), budget);
+            && ModelStore.exceeds(store.common(best.get()), sizeLimit);
     if (objection.isEmpty() && canCompare) {
       objection = best.flatMap(rival -> loss(common, rival));
     }
@@ -91,7 +91,7 @@ record ModelChoice(
               price.isPresent(),
               "smaller-budget",
               "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
-                  .formatted(best.orElseThrow(), budget.options(), name, price.orElse(""))));
+                  .formatted(best.orElseThrow(), sizeLimit.options(), name, price.orElse(""))));
     }
     say.info(
         objection.isPresent() && !isOutgrown

@@ -8,8 +8,8 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.relay.Invitation;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
+import io.coppice.run.SizeLimit;
 import io.coppice.schemas.LogKeys;
 import java.io.File;
 import java.io.IOException;
@@ -243,14 +243,14 @@ public record ModelStore(PartnerHome home) {
   }
 
   /** The model in use for a series, if it is readable and exceeds the size or compute limit. */
-  Optional<String> bestBeyond(String series, DeviceBudget budget) {
-    return bestOf(series).filter(name -> exceeds(file(name), budget));
+  Optional<String> bestBeyond(String series, SizeLimit sizeLimit) {
+    return bestOf(series).filter(name -> exceeds(file(name), sizeLimit));
   }
 
   /** Whether a model exceeds the device's limits; false if its file cannot be read. */
-  static boolean exceeds(Path file, DeviceBudget budget) {
+  static boolean exceeds(Path file, SizeLimit sizeLimit) {
     try {
-      return budget.isSet() && !budget.holds(Footprint.of(file));
+      return sizeLimit.isSet() && !sizeLimit.holds(Footprint.of(file));
     } catch (IOException | DataFormatException _) {
       return false;
     }

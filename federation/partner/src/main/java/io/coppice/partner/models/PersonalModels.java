@@ -233,7 +233,7 @@ final class PersonalModels {
       if (!card.isBlendable()) {
         return Optional.empty();
       }
-      Personalisation found = Personalisation.blend(card.budget(), common, train, test, pause);
+      Personalisation found = Personalisation.blend(card.sizeLimit(), common, train, test, pause);
       found.tell(card, say);
       card.writeBeside(store.common(base));
       return found.keepsAdapted() ? Optional.of(found.model()) : Optional.empty();

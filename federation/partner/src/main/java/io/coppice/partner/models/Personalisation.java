@@ -30,7 +30,7 @@ import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.run.DeviceBudget;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
 import java.io.IOException;
@@ -154,10 +154,10 @@ public record Personalisation(
       Dataset own,
       Optional<Dataset> test,
       Runnable pause) {
-    DeviceBudget budget = DeviceBudget.of(run.definition());
-    TrainedModel rounded = budget.rounded(common);
+    SizeLimit sizeLimit = SizeLimit.of(run.definition());
+    TrainedModel rounded = sizeLimit.rounded(common);
     return Blender.canBlend(common)
-        ? blend(budget, rounded, own, test, pause)
+        ? blend(sizeLimit, rounded, own, test, pause)
         : withoutBlend(run, rounded, initial, own, test, pause);
   }
 
@@ -166,7 +166,7 @@ public record Personalisation(
    * or autocorrelated, or test data clearly favour the common model.
    */
   static Personalisation blend(
-      DeviceBudget budget,
+      SizeLimit sizeLimit,
       TrainedModel common,
       Dataset own,
       Optional<Dataset> test,
@@ -179,7 +179,7 @@ public record Personalisation(
     // If consecutive rows are correlated, hold out whole blocks. Otherwise a random split would let
     // the local baseline overfit, and so exaggerate the gain from federation.
     Datasets.Parts parts = areAlike ? holdOutBlocks(all) : holdOut(all);
-    Predicate<Blend> fits = blend -> budget.holds(common.blended(blend));
+    Predicate<Blend> fits = blend -> sizeLimit.holds(common.blended(blend));
     Blender.Result found = new Blender(common, pause).fit(parts.train(), parts.test(), all, fits);
     Blender.Blends scored = test.isPresent() ? found.onAll() : found.trial();
     Tested tested =
@@ -460,7 +460,7 @@ public record Personalisation(
         score ->
             lines.add(
                 format(
-                    "The run's budget leaves %s room for your own models. Without it, a blend would score %s instead of %s. The score alone ignores the budget.",
+                    "The run's size limit leaves %s room for your own models. Without it, a blend would score %s instead of %s. The score alone ignores the limit.",
                     keepsAdapted ? "little" : "too little", text(score), text(kept))));
     if (skipped.isEmpty() && unlimited.isEmpty() && !keepsAdapted) {
       lines.add(

@@ -113,7 +113,7 @@ class ModelChoiceTest {
   }
 
   @Test
-  void aModelThatExceedsALowerBudgetGoesAlthoughItIsBetter() throws IOException {
+  void aModelThatExceedsALowerSizeLimitGoesAlthoughItIsBetter() throws IOException {
     ModelCard roomy = model("a2", 106);
     roomy.json().put("maxSize", 1_000_000);
     ModelCard tight = model("a3", 106);
@@ -128,7 +128,7 @@ class ModelChoiceTest {
   }
 
   @Test
-  void aLowerBudgetLetsNoBiasedModelIn() throws IOException {
+  void aLowerSizeLimitLetsNoBiasedModelIn() throws IOException {
     ModelCard biased = model("a2", 150);
     biased.json().put("maxSize", Footprint.of(biased.model()).bytes());
 
@@ -136,7 +136,7 @@ class ModelChoiceTest {
 
     assertThat(offer(biased)).isEqualTo(first);
     assertThat(told.getLast()).contains("more biased");
-    assertThat(store().bestBeyond("a", biased.budget())).contains(first);
+    assertThat(store().bestBeyond("a", biased.sizeLimit())).contains(first);
   }
 
   @Test

@@ -134,7 +134,7 @@ class PersonalisationTest {
 
   @ParameterizedTest
   @CsvSource({"3000, , common", "15000, , blended", ", 100, blended", "50000, , blended"})
-  void theBudgetWinsOverTheBlend(Long maxSize, Long maxMacs, String keeps) throws IOException {
+  void theSizeLimitWinsOverTheBlend(Long maxSize, Long maxMacs, String keeps) throws IOException {
     TrainingRun changed = run.definition();
     changed.setMaxSize(maxSize);
     changed.setMaxMacs(maxMacs);

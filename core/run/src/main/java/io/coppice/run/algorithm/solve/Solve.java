@@ -19,11 +19,11 @@ import io.coppice.run.Choice;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Disclosure;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.ServerStep;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.Values;
@@ -111,8 +111,8 @@ public final class Solve extends NetworkAlgorithm {
   /** What the cut may leave. */
   private static NetworkSize limit(TrainingPlan run) {
 
-    return DeviceBudget.of(run.definition()).isSet()
-        ? DeviceBudget.ofNetwork(run.definition())
+    return SizeLimit.of(run.definition()).isSet()
+        ? SizeLimit.ofNetwork(run.definition())
         : channels(run).defaultLimit();
   }
 

@@ -14,9 +14,9 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.Obstacle;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
@@ -27,16 +27,16 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Makes the model fit a {@link DeviceBudget}, the limits on its file size and multiplications. A
- * new tabular model gets narrower hidden layers. Any other network that is too large gets
- * structured pruning of whole neurons or channels.
+ * Makes the model fit a {@link SizeLimit}, the limits on its file size and multiplications. A new
+ * tabular model gets narrower hidden layers. Any other network that is too large gets structured
+ * pruning of whole neurons or channels.
  */
-final class BudgetDefaults {
+final class SizeLimitDefaults {
 
-  private BudgetDefaults() {}
+  private SizeLimitDefaults() {}
 
   static void choose(RunDraft draft) {
-    if (!DeviceBudget.of(new DefinitionBuilder(draft).before(Settings.FILE)).isSet()) {
+    if (!SizeLimit.of(new DefinitionBuilder(draft).before(Settings.FILE)).isSet()) {
       return;
     }
     draft.forget(SHARE);
@@ -51,14 +51,14 @@ final class BudgetDefaults {
       if (fitsByWidth(draft)) {
         chooseWidth(draft, run, network);
       } else if (draft.solves()) {
-        boolean fits = DeviceBudget.ofNetwork(run).holds(start(draft, network));
+        boolean fits = SizeLimit.ofNetwork(run).holds(start(draft, network));
         boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
         draft.choose(
             POLICY,
             cuts ? Surgeon.NAME : RunDefinition.NO_PRUNING,
-            fits ? "the network fits the budget" : "the network exceeds the budget");
+            fits ? "the network fits the size limit" : "the network exceeds the size limit");
       } else {
-        PruningDefaults.take(draft, PruningDefaults.withinBudget(run, start(draft, network)));
+        PruningDefaults.take(draft, PruningDefaults.withinSizeLimit(run, start(draft, network)));
       }
     } catch (IllegalArgumentException _) {
       // The network's layers are unknown, or do not fit the data. Validation reports that later.
@@ -78,8 +78,8 @@ final class BudgetDefaults {
     int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
     int narrowest = Math.max(Settings.MIN_WIDTH, UnitPruning.minFeatures(network.classes()));
     while (width > narrowest
-        && !DeviceBudget.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
-      draft.choose(WIDTH, --width, "no wider network fits the budget");
+        && !SizeLimit.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
+      draft.choose(WIDTH, --width, "no wider network fits the size limit");
     }
   }
 
@@ -105,7 +105,7 @@ final class BudgetDefaults {
    * @param run a definition that has passed the general validation
    */
   static void check(RunDraft draft, TrainingRun run) {
-    DeviceBudget budget = DeviceBudget.of(run);
+    SizeLimit sizeLimit = SizeLimit.of(run);
     String policy = run.getPruning().getPolicy();
     // A demo is planned again after it has collected histograms, which can change the model's size.
     // The check can wait until then, unless the histograms cost privacy budget.
@@ -113,13 +113,13 @@ final class BudgetDefaults {
         awaitsStatistics(draft)
             && draft.facts().simulation().isPresent()
             && !draft.hasDifferentialPrivacy();
-    if (!budget.isSet() || isEarly) {
+    if (!sizeLimit.isSet() || isEarly) {
       return;
     }
     if (!ImportedNetwork.hasLayers(run)) {
       throw UserError.badInput(
           "%s needs a network whose layers Coppice knows: a built-in one, or an ONNX file.",
-          budget.options());
+          sizeLimit.options());
     }
     Architecture network = TrainingPlan.architecture(run);
     boolean shrinks = fitsByWidth(draft) || policy.equals(UnitPruning.NAME);
@@ -133,11 +133,11 @@ final class BudgetDefaults {
     }
     long bytes = overhead(run, network) + NetworkSize.of(least).bytes();
     Footprint needed = new Footprint(bytes, least.multiplications());
-    if (!budget.holds(needed)) {
+    if (!sizeLimit.holds(needed)) {
       throw UserError.badInput(
-          "The model cannot fit %s; the smallest budget that it can meet is %s.%s%s",
-          budget.options(),
-          budget.raisedTo(needed).options(),
+          "The model cannot fit %s; the smallest size limit that it can meet is %s.%s%s",
+          sizeLimit.options(),
+          sizeLimit.raisedTo(needed).options(),
           uncuttable(policy, network.stack()),
           remedy(draft, policy, shrinks));
     }

@@ -18,8 +18,8 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
 import io.coppice.pruning.CompactStack;
-import io.coppice.run.DeviceBudget;
 import io.coppice.run.Footprint;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
@@ -50,7 +50,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class BudgetDefaultsTest {
+class SizeLimitDefaultsTest {
 
   private static final KeyPair KEY = Signatures.newKeyPair();
   private static final String OWN = "model.file=../learning/src/test/resources/onnx/";
@@ -64,7 +64,7 @@ class BudgetDefaultsTest {
 
   @TempDir private Path directory;
 
-  /** Settings are separated by spaces, and a budget may also be given as options. */
+  /** Settings are separated by spaces, and a size limit may also be given as options. */
   private static TrainingPlan define(String settings, Facts facts) {
     Overrides given =
         settings.contains("algorithm=solve") ? new Overrides() : new Overrides().set("rounds=20");
@@ -141,7 +141,7 @@ class BudgetDefaultsTest {
             weights,
             longestGuarantee(run),
             run.logitOffsets());
-    TrainedModel rounded = DeviceBudget.of(run.definition()).rounded(model);
+    TrainedModel rounded = SizeLimit.of(run.definition()).rounded(model);
     TrainedModel compact =
         CompactModel.of(
             run.hasDifferentialPrivacy() ? rounded : rounded.adapted(rounded.parameters()));
@@ -206,25 +206,25 @@ class BudgetDefaultsTest {
     TrainingPlan roomy = define(settings + " max-size=1GB");
     Footprint full = Footprint.of(roomy.definition(), roomy.architecture());
     for (int trial = 0; trial < 6; trial++) {
-      DeviceBudget budget =
-          new DeviceBudget(
-              trial % 3 == 0 ? DeviceBudget.UNLIMITED : shareOf(full.bytes()),
-              trial % 3 == 1 ? DeviceBudget.UNLIMITED : shareOf(full.macs()));
+      SizeLimit sizeLimit =
+          new SizeLimit(
+              trial % 3 == 0 ? SizeLimit.UNLIMITED : shareOf(full.bytes()),
+              trial % 3 == 1 ? SizeLimit.UNLIMITED : shareOf(full.macs()));
       TrainingPlan run;
       try {
-        run = define(settings + " " + budget.options());
-        assertThat(DeviceBudget.of(run.definition())).isEqualTo(budget);
+        run = define(settings + " " + sizeLimit.options());
+        assertThat(SizeLimit.of(run.definition())).isEqualTo(sizeLimit);
       } catch (UserError refusal) {
         Matcher smallest = SMALLEST.matcher(refusal.getMessage());
         assertThat(smallest.find()).as(refusal.getMessage()).isTrue();
         run = define(settings + " " + smallest.group(1));
-        budget = DeviceBudget.of(run.definition());
+        sizeLimit = SizeLimit.of(run.definition());
       }
       Mask first = Mask.full(run.layout());
 
       Footprint file = exported(run, lastMask(run, first));
 
-      assertThat(budget.holds(file)).as("%s holds %s", budget, file).isTrue();
+      assertThat(sizeLimit.holds(file)).as("%s holds %s", sizeLimit, file).isTrue();
     }
   }
 
@@ -273,7 +273,7 @@ class BudgetDefaultsTest {
   }
 
   @Test
-  void aCutWastesLittleOfTheBudget() throws IOException {
+  void aCutWastesLittleOfTheSizeLimit() throws IOException {
     TrainingPlan run = define("model.network=lenet5 max-size=50kB");
 
     assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
@@ -288,7 +288,7 @@ class BudgetDefaultsTest {
   }
 
   @Test
-  void theSmallestBudgetLeavesNoBottleneck() {
+  void theSmallestSizeLimitLeavesNoBottleneck() {
     String network = "model.network=conv2 model.input=[1,8,8] ";
     Matcher smallest =
         SMALLEST.matcher(catchThrowable(() -> define(network + "max-size=1kB")).getMessage());
@@ -312,7 +312,7 @@ class BudgetDefaultsTest {
   }
 
   @Test
-  void aPretrainedNetworkKeepsSixteenBitsUnlessTheyExceedTheBudget() throws IOException {
+  void aPretrainedNetworkKeepsSixteenBitsUnlessTheyExceedTheSizeLimit() throws IOException {
     String network = OWN + "mobilenetv2_small.onnx" + NEW_HEAD + " pruning.policy=none max-size=";
     TrainingPlan roomy = define(network + "1GB");
     Mask full = Mask.full(roomy.layout());
@@ -331,13 +331,13 @@ class BudgetDefaultsTest {
   }
 
   @Test
-  void noBudgetWidensATable() {
+  void noSizeLimitWidensATable() {
     assertThat(define(TABLE + " max-size=1GB").definition().getArchitecture().getWidth())
         .isEqualTo(64);
   }
 
   @Test
-  void aBudgetNarrowsATable() {
+  void aSizeLimitNarrowsATable() {
     TrainingPlan run = define(TABLE + " max-macs=500");
     assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
     assertThat(run.prunesNothing()).isTrue();
@@ -346,7 +346,7 @@ class BudgetDefaultsTest {
   }
 
   @Test
-  void aSeriesKeepsOrLowersItsBudget() throws IOException {
+  void aSeriesKeepsOrLowersItsSizeLimit() throws IOException {
     TrainingPlan first = define("model.network=lenet5 max-size=50kB");
     Mask cut = lastMask(first, Mask.full(first.layout()));
 
@@ -367,11 +367,11 @@ class BudgetDefaultsTest {
         .as("new classes need room")
         .isFalse();
     assertThatThrownBy(() -> after(first, cut, "max-size=1kB"))
-        .hasMessageContainingAll("the smallest budget", "needs a fresh start");
+        .hasMessageContainingAll("the smallest size limit", "needs a fresh start");
   }
 
   @Test
-  void aSeriesOfTablesNarrowsToALowerBudget() {
+  void aSeriesOfTablesNarrowsToALowerSizeLimit() {
     TrainingPlan first = define(TABLE);
     Mask full = Mask.full(first.layout());
     TrainingPlan next = after(first, full, "max-macs=500");
@@ -393,7 +393,7 @@ class BudgetDefaultsTest {
         "max-size=5kB pruning.policy=prunefl | leave --pruning out",
         "max-size=1MB model.file=src/test/resources/gru.npz model.network=mlp | or an ONNX file"
       })
-  void aBudgetThatCannotWorkIsRefused(String settings, String sentence) {
+  void aSizeLimitThatCannotWorkIsRefused(String settings, String sentence) {
     assertThatThrownBy(() -> define(settings)).hasMessageContaining(sentence);
   }
 }

@@ -16,19 +16,19 @@ import java.util.Objects;
  * @param maxBytes of the packed ONNX file; {@link #UNLIMITED} if any size fits
  * @param maxMacs multiplications per answer; {@link #UNLIMITED} if any number fits
  */
-public record DeviceBudget(long maxBytes, long maxMacs) {
+public record SizeLimit(long maxBytes, long maxMacs) {
   public static final long UNLIMITED = Long.MAX_VALUE;
 
-  /** The budget of a definition, which may be incomplete. */
-  public static DeviceBudget of(TrainingRun run) {
-    return new DeviceBudget(
+  /** The size limit of a definition, which may be incomplete. */
+  public static SizeLimit of(TrainingRun run) {
+    return new SizeLimit(
         Objects.requireNonNullElse(run.getMaxSize(), UNLIMITED),
         Objects.requireNonNullElse(run.getMaxMacs(), UNLIMITED));
   }
 
   /**
-   * The budget in the terms of a network. Decisions count only the bytes of parameters, so that a
-   * change of the export cannot break the audit of an older run.
+   * The size limit in the terms of a network. Decisions count only the bytes of parameters, so that
+   * a change of the export cannot break the audit of an older run.
    */
   public static NetworkSize ofNetwork(TrainingRun run) {
     return new NetworkSize(
@@ -67,9 +67,9 @@ public record DeviceBudget(long maxBytes, long maxMacs) {
         : RoundedModel.of(model, Precision.INT8);
   }
 
-  /** This budget, raised to round figures where it does not hold a model. */
-  public DeviceBudget raisedTo(Footprint model) {
-    return new DeviceBudget(raised(maxBytes, model.bytes()), raised(maxMacs, model.macs()));
+  /** This size limit, raised to round figures where it does not hold a model. */
+  public SizeLimit raisedTo(Footprint model) {
+    return new SizeLimit(raised(maxBytes, model.bytes()), raised(maxMacs, model.macs()));
   }
 
   private static long raised(long limit, long needed) {
