@@ -22,6 +22,7 @@ import io.coppice.run.view.Absence;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -75,7 +76,22 @@ class PageTest {
 
   /** A run with four agents that have joined. */
   private WrittenRun newRun(String id, int rounds) throws InterruptedException {
-    TrainingRun.Builder definition = Definitions.run(id).setRounds(rounds);
+    return newRun(Definitions.run(id).setRounds(rounds));
+  }
+
+  private WrittenRun newRun(String id, List<String> classes) throws InterruptedException {
+    TrainingRun.Builder definition = Definitions.run(id);
+    definition.getArchitecture().setClasses(classes.size());
+    return newRun(
+        definition.setData(
+            DataDefinition.newBuilder()
+                .setClasses(classes)
+                .setMeans(List.of())
+                .setDeviations(List.of())
+                .build()));
+  }
+
+  private WrittenRun newRun(TrainingRun.Builder definition) throws InterruptedException {
     definition.getParticipation().setExpectedAgents(AGENTS.size());
     WrittenRun run = new WrittenRun(log, definition.build());
     run.write(() -> AGENTS.forEach(run::join));
@@ -104,7 +120,8 @@ class PageTest {
     String id = "tour-" + scheme.name().toLowerCase(Locale.ROOT);
     try (WrittenRun run = newRun(id, 20);
         BrowserContext context = context(scheme)) {
-      IntStream.range(0, 8).forEach(r -> run.playRound(0.1 * r));
+      IntStream.range(0, 7).forEach(r -> run.playRound(0.1 * r));
+      run.playRound(List.of(45, 25, 0), List.of(50, 50, 0));
       Page page = context.newPage();
       List<String> faults = new ArrayList<>();
       page.onConsoleMessage(message -> faults.add(message.text()));
@@ -163,6 +180,46 @@ class PageTest {
                     assertThat(rows.get(round.round()))
                         .contains(String.format(Locale.ROOT, "%.4f", verdict.loss())));
       }
+    }
+  }
+
+  @Test
+  void drawsTheRecallOfEachClassWithinAPhonesWidth() throws Exception {
+    List<String> classes = List.of("<b>cat</b>", "W".repeat(60), "gnu");
+    try (WrittenRun run = newRun("recall", classes);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.playRound(List.of(60, 0, 0), List.of(80, 20, 0));
+      Page page = context.newPage();
+      page.setViewportSize(360, 640);
+      page.navigate(address("run/recall"));
+
+      Locator chart = page.locator(".recall");
+      assertThat(chart.locator("tbody th")).hasText(classes.toArray(String[]::new));
+      assertThat(chart.locator("td"))
+          .hasText(new String[] {"75 %", "80", "0 %", "20", "not tested", "0"});
+      assertThat(chart).not().containsText("lowest");
+      double whole = chart.locator("svg").first().boundingBox().width;
+      assertThat(chart.locator("rect").first().boundingBox().width / whole).isBetween(0.74, 0.76);
+      assertThat(chart.boundingBox().width)
+          .isLessThanOrEqualTo(page.locator("main").boundingBox().width);
+    }
+  }
+
+  @Test
+  void ofManyClassesDrawsThoseWithTheLowestRecall() throws Exception {
+    List<Integer> labels = IntStream.range(0, 100).boxed().toList();
+    try (WrittenRun run = newRun("classes", labels.stream().map(c -> "c" + c).toList());
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.playRound(labels.reversed(), labels.stream().map(c -> c == 99 ? 0 : 100).toList());
+      Page page = context.newPage();
+      page.navigate(address("run/classes"));
+
+      assertThat(page.locator(".recall caption"))
+          .containsText("Of 100 classes, these 10 have the lowest recall.");
+      assertThat(page.locator(".recall tbody th").allInnerTexts())
+          .hasSize(10)
+          .startsWith("c98")
+          .endsWith("c89");
     }
   }
 

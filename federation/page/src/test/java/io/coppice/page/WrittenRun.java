@@ -9,6 +9,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.ClassAnswers;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -157,13 +158,24 @@ final class WrittenRun implements AutoCloseable {
 
   /** Plays a whole round with all agents. */
   void playRound(double accuracy) {
+    playRound(() -> evaluate(accuracy));
+  }
+
+  /** Plays a round whose model gets so many of each class's test samples right. */
+  void playRound(List<Integer> correct, List<Integer> samples) {
+    ClassAnswers answers = new ClassAnswers(samples, samples, correct, null);
+    playRound(
+        () -> metric(new RoundEvaluated(round(), "evaluator", 100, 0.5, 0.5, 1.0, 0.1, answers)));
+  }
+
+  private void playRound(Runnable evaluation) {
     write(
         () -> {
           open();
           List<String> asked = List.copyOf(state.participants().keySet());
           asked.forEach(this::report);
           close(asked);
-          evaluate(accuracy);
+          evaluation.run();
         });
   }
 

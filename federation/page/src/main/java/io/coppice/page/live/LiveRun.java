@@ -1,5 +1,6 @@
 package io.coppice.page.live;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -27,6 +28,7 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -276,9 +278,7 @@ final class LiveRun {
   /** The state of the run, with the same figures as {@code coppice run status --json}. */
   ObjectNode status() {
     ObjectNode json = RunJson.of(view, Optional.empty());
-    if (json.path("classes").size() > MAX_CLASSES) {
-      json.remove("classes"); // the page does not show them, and every change sends the status
-    }
+    limitClasses(json);
     json.put("lastRoundNumber", run().lastRound());
     OpenRound.of(view, submissions).ifPresent(open -> json.set("open", status(open)));
     for (String trouble : List.of("missing", "slow")) {
@@ -289,6 +289,19 @@ final class LiveRun {
     ArrayNode curve = json.putArray("curve");
     curve().forEach(curve::add);
     return json;
+  }
+
+  /** Keeps only the classes with the lowest recall, because every change sends the whole status. */
+  private static void limitClasses(ObjectNode status) {
+    JsonNode all = status.path("classes");
+    if (all.size() > MAX_CLASSES) {
+      ArrayNode lowest = status.put("classCount", all.size()).putArray("classes");
+      all.valueStream()
+          .filter(one -> one.has("recall"))
+          .sorted(Comparator.comparingDouble(one -> one.get("recall").asDouble()))
+          .limit(MAX_CLASSES)
+          .forEach(lowest::add);
+    }
   }
 
   private ObjectNode status(OpenRound answers) {

@@ -15,7 +15,6 @@ const TIMELINE_ROUNDS = 8;
 const LONG_ROUND = 2_000; // shorter rounds are shown when they are closed
 const PACE_ROUNDS = 10;
 const SMALL_NETWORK = 1_000_000;
-const MAX_CLASSES = 10;
 const MAX_CHANGES = 10;
 
 export function runView(live, redraw) {
@@ -340,15 +339,35 @@ function curves(status, moment) {
   `;
 }
 
-/** The share of each class that the newest model recognises. */
-function recall({ classes = [] }) {
-  if (classes.length === 0 || classes.length > MAX_CLASSES) return nothing;
+/** A bar for each class. It is a table, so that screen readers get the same figures. */
+function recall({ classes = [], classCount, evaluatedRound }) {
+  if (classes.length === 0) return nothing;
+  const when = evaluatedRound < 0 ? 'before round 0' : `after round ${evaluatedRound}`;
   return html`
-    <dl class="people">
-      ${classes.map(({ name, samples, recall: share }) => html`<div><dt>${percent(share, 0)} of ${name}</dt><dd>recall, on ${count(samples, 'test sample')}</dd></div>`)}
-    </dl>
+    <table class="recall">
+      <caption>
+        Recall ${when}: the share of each class's test samples that the model gets right.
+        ${classes.length < classCount ? `Of ${count(classCount)} classes, these ${classes.length} have the lowest recall.` : nothing}
+      </caption>
+      <thead><tr><th scope="col">class</th><th scope="col">recall</th><th scope="col">samples</th></tr></thead>
+      <tbody>
+        ${classes.map(
+          ({ name, samples, recall: share }) => html`
+            <tr>
+              <th scope="row"><bdi title=${name}>${name}</bdi></th>
+              <td>${share == null ? 'not tested' : recallBar(share)}</td>
+              <td>${count(samples)}</td>
+            </tr>
+          `,
+        )}
+      </tbody>
+    </table>
   `;
 }
+
+const recallBar = (share) => html`
+  <div><svg aria-hidden="true"><rect width=${`${100 * share}%`} height="100%"></rect></svg>${percent(share, 0)}</div>
+`;
 
 function table(status, rounds) {
   const isOpen = route().settings.has('table');
