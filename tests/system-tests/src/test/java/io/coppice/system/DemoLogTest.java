@@ -312,7 +312,7 @@ class DemoLogTest {
     assertThat(tail("--round", "1", "--agent", "agent-1").out().lines())
         .anyMatch(line -> line.contains("  round 1, agent id agent-1,"))
         .anyMatch(line -> line.contains("RoundClosed"))
-        .allMatch(line -> line.matches(".* round 1, .*|.* Agent(Joined|Present|Accepted) .*"))
+        .allMatch(line -> line.contains(" round 1, "))
         .noneMatch(line -> line.contains(" round 1, agent id agent-0,"));
 
     assertThat(tail("masks", "rounds", "--limit", "3").out().lines()).hasSize(3);

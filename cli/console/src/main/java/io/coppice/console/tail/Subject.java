@@ -2,13 +2,19 @@ package io.coppice.console.tail;
 
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RejectedRecord;
+import io.coppice.schemas.Topic;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.IndexedRecord;
+import org.apache.kafka.common.errors.SerializationException;
 
 /**
  * The round and the agents of a record. Finds them by field names, so that it works for future
@@ -36,6 +42,20 @@ record Subject(OptionalInt round, Set<String> agents) {
   static Subject ofKey(String key) {
     String[] parts = key == null ? new String[0] : key.split("/");
     return new Subject(OptionalInt.empty(), parts.length == 2 ? Set.of(parts[1]) : Set.of());
+  }
+
+  /** The subject of the record that was rejected; empty if its copy is missing or unreadable. */
+  static Optional<Subject> ofPayload(RejectedRecord rejected, LogSerdes serdes) {
+    byte[] payload = new byte[rejected.getPayload().remaining()];
+    rejected.getPayload().duplicate().get(payload);
+    try {
+      return Arrays.stream(Topic.values())
+          .filter(topic -> rejected.getTopic().endsWith(topic.suffix()))
+          .findFirst()
+          .map(topic -> of(serdes.of(topic).deserialize(topic.suffix(), payload)));
+    } catch (SerializationException e) {
+      return Optional.empty();
+    }
   }
 
   private static OptionalInt round(IndexedRecord record) {

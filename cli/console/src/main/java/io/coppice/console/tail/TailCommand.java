@@ -113,7 +113,7 @@ public final class TailCommand extends Subcommand {
           continue;
         }
         LogRecord record = LogRecord.of(entry, serdes);
-        if (selection.contains(record)) {
+        if (selection.contains(record, serdes)) {
           out.println(format.apply(record));
           if (--left == 0) {
             return;

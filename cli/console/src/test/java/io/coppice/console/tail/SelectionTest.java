@@ -22,14 +22,18 @@ import io.coppice.protocol.log.LogRecord;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.InitialPruningProgress;
+import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
+import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -41,6 +45,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class SelectionTest {
+
+  private static final LogSerdes SERDES = new LogSerdes(new InMemoryRegistry());
 
   private static final AgentJoined JOINED =
       AgentJoined.newBuilder()
@@ -65,6 +71,15 @@ class SelectionTest {
     return MetricEntry.newBuilder().setRunId(RUN).setEvent(event).build();
   }
 
+  private static RejectedRecord rejected(byte[] payload) {
+    return new RejectedRecord(
+        "coppice.updates", 0, 7L, RejectReason.LATE, "", ByteBuffer.wrap(payload));
+  }
+
+  private static RejectedRecord lateUpdate(int round, String agent) {
+    return rejected(SERDES.updates.serialize("coppice.updates", update(round, agent)));
+  }
+
   static Stream<Arguments> recordsOfRounds() {
     return Stream.of(
         Arguments.of(5, ledger(opened(5, "agent-1"))),
@@ -72,6 +87,7 @@ class SelectionTest {
         Arguments.of(5, update(5, "agent-1")),
         Arguments.of(5, submission(5, "agent-1").build()),
         Arguments.of(5, aggregate(5, "agent-1")),
+        Arguments.of(5, lateUpdate(5, "agent-1")),
         Arguments.of(5, mask(5).build()),
         Arguments.of(5, new CheckpointShard(RUN, 5, 2, 0, 1, 1, floats(1), List.of(0L), digest(1))),
         Arguments.of(5, metric(new RoundEvaluated(5, "evaluator", 1, 0.5, 1.0, 1.0, 0.1, null))),
@@ -83,10 +99,10 @@ class SelectionTest {
   @MethodSource("recordsOfRounds")
   void selectsRecordsByTheRoundTheyName(int round, SpecificRecord value) {
     LogRecord found = found(Topic.ROUNDS, RUN, value);
-    assertThat(rounds(round, round).contains(found)).isTrue();
-    assertThat(rounds(round - 1, round + 1).contains(found)).isTrue();
-    assertThat(rounds(round + 1, round + 2).contains(found)).isFalse();
-    assertThat(rounds(round - 2, round - 1).contains(found)).isFalse();
+    assertThat(rounds(round, round).contains(found, SERDES)).isTrue();
+    assertThat(rounds(round - 1, round + 1).contains(found, SERDES)).isTrue();
+    assertThat(rounds(round + 1, round + 2).contains(found, SERDES)).isFalse();
+    assertThat(rounds(round - 2, round - 1).contains(found, SERDES)).isFalse();
   }
 
   static Stream<SpecificRecord> recordsOfTheRunAsAWhole() {
@@ -96,8 +112,8 @@ class SelectionTest {
 
   @ParameterizedTest
   @MethodSource("recordsOfTheRunAsAWhole")
-  void recordsWithoutARoundMatchEveryRound(SpecificRecord value) {
-    assertThat(rounds(3, 3).contains(found(Topic.ROUNDS, RUN, value))).isTrue();
+  void recordsWithoutARoundMatchNoRound(SpecificRecord value) {
+    assertThat(rounds(-1, 10).contains(found(Topic.ROUNDS, RUN, value), SERDES)).isFalse();
   }
 
   static Stream<SpecificRecord> recordsThatNameAgentOne() {
@@ -114,6 +130,7 @@ class SelectionTest {
                 .setDetail("")
                 .build()),
         update(5, "agent-1"),
+        lateUpdate(5, "agent-1"),
         submission(5, "agent-1").build(),
         aggregate(5, "agent-0", "agent-1"),
         metric(new RoundEvaluated(5, "agent-1", 1, 0.5, 1.0, 1.0, 0.1, null)),
@@ -125,22 +142,24 @@ class SelectionTest {
   @MethodSource("recordsThatNameAgentOne")
   void findsAgentsInEveryField(SpecificRecord value) {
     LogRecord found = found(Topic.ROUNDS, RUN, value);
-    assertThat(agent("agent-1").contains(found)).isTrue();
-    assertThat(agent("agent-2").contains(found)).isFalse();
-    assertThat(agent("agent").contains(found)).isFalse();
+    assertThat(agent("agent-1").contains(found, SERDES)).isTrue();
+    assertThat(agent("agent-2").contains(found, SERDES)).isFalse();
+    assertThat(agent("agent").contains(found, SERDES)).isFalse();
   }
 
   @Test
   void alwaysShowsUnreadableRecords() {
-    assertThat(rounds(5, 5).contains(unreadable())).isTrue();
-    assertThat(agent("agent-1").contains(unreadable())).isTrue();
+    LogRecord withoutCopy = found(Topic.REJECTS, RUN, rejected(new byte[0]));
+    assertThat(rounds(5, 5).contains(withoutCopy, SERDES)).isTrue();
+    assertThat(rounds(5, 5).contains(unreadable(), SERDES)).isTrue();
+    assertThat(agent("agent-1").contains(unreadable(), SERDES)).isTrue();
   }
 
   @Test
   void tombstonesBelongToTheAgentInTheirKey() {
-    assertThat(agent("agent-1").contains(tombstone())).isTrue();
-    assertThat(agent("agent-2").contains(tombstone())).isFalse();
-    assertThat(rounds(5, 5).contains(tombstone())).isTrue();
+    assertThat(agent("agent-1").contains(tombstone(), SERDES)).isTrue();
+    assertThat(agent("agent-2").contains(tombstone(), SERDES)).isFalse();
+    assertThat(rounds(5, 5).contains(tombstone(), SERDES)).isFalse();
   }
 
   @ParameterizedTest
