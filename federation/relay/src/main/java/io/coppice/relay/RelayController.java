@@ -1,7 +1,7 @@
 package io.coppice.relay;
 
 import io.micronaut.context.annotation.Requires;
-import io.micronaut.core.annotation.Nullable;
+import io.micronaut.core.bind.annotation.Bindable;
 import io.micronaut.http.HttpRequest;
 import io.micronaut.http.HttpResponse;
 import io.micronaut.http.MediaType;
@@ -29,16 +29,17 @@ class RelayController {
 
   @Get
   HttpResponse<byte[]> get(HttpRequest<?> request) {
-    return post(request, null);
+    return post(request, new byte[0]);
   }
 
   @Put
-  HttpResponse<byte[]> put(HttpRequest<?> request, @Body @Nullable byte[] body) {
+  HttpResponse<byte[]> put(HttpRequest<?> request, @Body @Bindable(defaultValue = "") byte[] body) {
     return post(request, body);
   }
 
   @Post
-  HttpResponse<byte[]> post(HttpRequest<?> request, @Body @Nullable byte[] body) {
-    return relay.handle(Request.of(request, body == null ? new byte[0] : body));
+  HttpResponse<byte[]> post(
+      HttpRequest<?> request, @Body @Bindable(defaultValue = "") byte[] body) {
+    return relay.handle(Request.of(request, body));
   }
 }

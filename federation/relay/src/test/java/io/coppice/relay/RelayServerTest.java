@@ -515,6 +515,10 @@ class RelayServerTest {
     answers.put(
         request("POST /v1/login", "EVIL=%", "Content-Type: multipart/form-data"),
         "400 A login needs");
+    answers.put(request("POST /v1/login", ""), "400 A login needs");
+    answers.put(chunked + "0\r\n\r\n", "400 A login needs");
+    answers.put(
+        request("POST /v1/login", "{EVIL", "Content-Type: application/json"), "400 A login needs");
     answers.put(request("POST /v1/partners", "EVIL EVIL\nEVIL"), "422 This is not the line");
     String key = PublicKeys.base64(Signatures.newKeyPair().getPublic());
     answers.put(
