@@ -11,48 +11,55 @@ const navigation = {
     '1. The demo': 'docs/demo.md',
     '2. Your own data': 'docs/data.md',
     '3. Train with others': 'docs/coalitions.md',
-    '4. Privacy': 'docs/privacy.md',
-    '5. Audit a run': 'docs/audit.md',
+    'How Coppice works': 'docs/how-it-works.md',
   },
-  'Try more': {
-    Results: 'docs/results.md',
-    'Your own model': 'docs/models.md',
+  'Guides: train': {
+    'Improve a model': 'docs/improve.md',
     'Your PyTorch script': 'docs/pytorch.md',
+    'Your ONNX network': 'docs/models.md',
     'Photos and a camera': 'docs/camera.md',
-    'Make predictions': 'docs/predict.md',
-    'Limits and alternatives': 'docs/limits.md',
-  },
-  Partner: {
-    'Join a coalition': 'docs/coalitions.md#a-partner',
-    Statistics: 'docs/statistics.md',
+    'Slow links': 'docs/thin-links.md',
     'Retrain for years': 'docs/retraining.md',
-    'Thin links': 'docs/thin-links.md',
-    'Model files': 'docs/model-files.md',
-    'Java API': 'docs/java.md',
   },
-  Operator: {
-    'Host a coalition': 'docs/coalitions.md#the-operator',
-    'Back up and restore': 'docs/retraining.md#back-up-and-restore',
+  'Guides: use a model': {
+    'Make predictions': 'docs/predict.md',
+    'Export to ONNX or C': 'docs/model-files.md',
+    'Use it from Java': 'docs/java.md',
+    'Audit a run': 'docs/audit.md',
+  },
+  'Guides: operate': {
     'Start and watch runs': 'docs/runs.md',
+    Docker: 'docs/docker.md',
     Kubernetes: 'docs/kubernetes.md',
-    Operations: 'docs/operations.md',
+    'Your own Kafka': 'docs/kafka.md',
+    'Size, back up and upgrade': 'docs/operations.md',
+    Troubleshooting: 'docs/troubleshooting.md',
   },
-  Auditor: {
-    'The protocol of private runs': 'docs/privacy-protocol.md',
-    'Report a security hole': 'SECURITY.md',
-  },
-  Contributor: {
-    Contributing: 'CONTRIBUTING.md',
+  Concepts: {
+    Pruning: 'docs/policies.md',
+    Privacy: 'docs/privacy.md',
+    'Data protection': 'docs/data-protection.md',
     Architecture: 'docs/architecture.md',
-    'Pruning policies': 'docs/policies.md',
-    'Write an algorithm': 'docs/algorithms.md',
-    'Compare policies': 'docs/research.md',
+  },
+  Evidence: {
+    'Does joining pay?': 'docs/results.md',
+    'Pruning experiments': 'docs/research.md',
+    Performance: 'docs/performance.md',
+    'Limits and alternatives': 'docs/limits.md',
   },
   Reference: {
     Settings: 'docs/settings.md',
+    'data.yaml': 'docs/data-yaml.md',
+    'Consent rules': 'docs/consent.md',
+    'Model cards and metadata': 'docs/model-metadata.md',
     'Metrics and alerts': 'docs/metrics.md',
     'The log format': 'docs/log-format.md',
-    Performance: 'docs/performance.md',
+    'The protocol of private runs': 'docs/privacy-protocol.md',
+  },
+  Contribute: {
+    'Build and test': 'CONTRIBUTING.md',
+    'Write an algorithm or policy': 'docs/algorithms.md',
+    'Report a security hole': 'SECURITY.md',
     Changes: 'CHANGELOG.md',
   },
 }
@@ -91,8 +98,8 @@ function readAsGitHubDoes(markdown) {
   })
 }
 
-const sidebar = Object.entries(navigation).map(([reader, pages], index) => ({
-  text: reader,
+const sidebar = Object.entries(navigation).map(([group, pages], index) => ({
+  text: group,
   collapsed: index > 0,
   items: Object.entries(pages).map(([text, file]) => ({ text, link: route(file) })),
 }))
