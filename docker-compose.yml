@@ -7,7 +7,7 @@
 #
 # Each arrow is a Kafka topic. deploy/docker/common.yml has the limits, health checks and Kafka's
 # settings. Beside it, private.yml adds keepers and a relay, and monitoring.yml adds Grafana: see
-# docs/operations.md.
+# docs/docker.md.
 
 name: coppice
 

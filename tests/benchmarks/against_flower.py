@@ -1,4 +1,4 @@
-"""The trials 'laptop' and 'coalition' of side-by-side. docs/limits.md explains the setups."""
+"""The trials 'laptop' and 'coalition' of side-by-side. docs/performance.md explains the setups."""
 
 import contextlib
 import gzip

@@ -23,7 +23,7 @@ broker:
 registry:
   resources: {requests: {cpu: 50m}, limits: {memory: 256Mi}}
 
-# Each program takes half of its memory limit or a little more as heap: docs/operations.md, "Sizing".
+# Each program takes half of its memory limit or a little more as heap: docs/performance.md#formulas-for-sizing.
 aggregator:
   replicas: 1             # null leaves the number to an autoscaler
   resources: {requests: {cpu: 100m}, limits: {memory: 768Mi}}

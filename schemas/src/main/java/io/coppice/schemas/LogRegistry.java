@@ -114,7 +114,7 @@ final class LogRegistry implements SchemaRegistry {
       throw new UnreachableException(
           ("The schema registry at %s does not belong to this log, or has not loaded its schemas"
                   + " (id %d must be %s): correct --registry, or see"
-                  + " docs/operations.md#the-schema-registry")
+                  + " docs/kafka.md#the-schema-registry")
               .formatted(registry.url(), wanted.id(), wanted.subject()),
           null);
     }

@@ -254,9 +254,7 @@ public final class TopicCatalogue {
           case TopicExistsException _ -> {}
           case AuthorizationException _ ->
               refused.add(
-                  topic,
-                  "missing, and this user may not create topics; see"
-                      + " docs/operations.md#your-own-kafka.");
+                  topic, "missing, and this user may not create topics; see" + " docs/kafka.md.");
           case PolicyViolationException _, InvalidConfigurationException _ when mayRetry ->
               again.add(topic);
           default ->

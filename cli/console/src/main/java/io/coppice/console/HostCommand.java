@@ -74,8 +74,8 @@ final class HostCommand extends Subcommand {
           out.println(
               Diagnostic.warning(
                   "log-rolled-back",
-                  "The log was rolled back: it lacks what %s has seen of %s. docs/retraining.md"
-                      + " says what to do after a restore.",
+                  "The log was rolled back: it lacks what %s has seen of %s."
+                      + " docs/operations.md#back-up-and-restore says what to do after a restore.",
                   rollback.partner(),
                   Figures.list(rollback.runs(), 10)));
         }

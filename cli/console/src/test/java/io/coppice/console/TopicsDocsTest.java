@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class TopicsDocsTest {
 
-  private static final Path GUIDE = Repository.file("docs/operations.md");
+  private static final Path GUIDE = Repository.file("docs/kafka.md");
 
   /** If it fails, run it again with {@code -Dcoppice.write-docs}: it writes the table. */
   @Test

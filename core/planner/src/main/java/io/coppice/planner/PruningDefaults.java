@@ -37,7 +37,7 @@ import java.util.stream.Stream;
 /**
  * Chooses the default pruning for secure aggregation and for small data. It removes ("cuts") whole
  * neurons and channels ("units"), because that needs only the published aggregates, and shrinks
- * both updates and exported files. docs/policies.md has the measurements.
+ * both updates and exported files. docs/policies.md lists the defaults.
  */
 final class PruningDefaults {
 

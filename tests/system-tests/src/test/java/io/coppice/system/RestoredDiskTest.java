@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The operator puts back an older copy of its directory, and follows docs/retraining.md. */
+/** The operator puts back an older copy of its directory, and follows docs/operations.md. */
 @Tag("restores")
 @Order(1) // long classes must not start last
 class RestoredDiskTest extends CoalitionStory {

@@ -130,7 +130,7 @@ public record Explanation(
    * @param objectiveBefore importance per second of a round under the mask in force; 0 if the
    *     policy has no such objective
    * @param objectiveAfter importance per second under the new mask
-   * @param figures further figures of the policy (docs/policies.md)
+   * @param figures further figures of the policy (docs/log-format.md)
    * @param costModel the cost model behind the decision
    * @param bytesPerSecond the link's speed in that model; null unless agents have measured it
    * @param statedSpeeds the bytes per second that each contributor has stated, by agent

@@ -60,7 +60,7 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
       problems.expect(
           false,
           key,
-          "A private run needs %s, a file with their names and public keys (docs/privacy.md);"
+          "A private run needs %s, a file with their names and public keys (docs/operations.md);"
               + " --no-privacy makes an open run.",
           key);
       return;
@@ -98,7 +98,7 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
           agents != null,
           key,
           "A private run needs %s, a file with all agents, their partners and vouchers"
-              + " (docs/privacy.md).",
+              + " (docs/operations.md).",
           key);
       return;
     }

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.ServiceLoader;
 
 /**
- * Changes the mask during a run (docs/policies.md shows how to add a policy). Implementations are
+ * Changes the mask during a run (docs/algorithms.md shows how to add a policy). Implementations are
  * registered for {@link ServiceLoader}. All runs and threads share one instance.
  */
 public interface MaskPolicy {

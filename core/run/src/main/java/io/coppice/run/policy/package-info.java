@@ -1,2 +1,2 @@
-/** Pruning policies, found by name. docs/policies.md shows how to write one. */
+/** Pruning policies, found by name. docs/algorithms.md shows how to write one. */
 package io.coppice.run.policy;

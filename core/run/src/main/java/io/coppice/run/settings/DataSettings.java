@@ -45,7 +45,7 @@ public final class DataSettings {
   public static final Setting<String> COLUMNS =
       of(
           "data.columns",
-          "a list of columns (docs/data.md)",
+          "a list of columns (docs/data-yaml.md)",
           "none",
           "Columns of a table that the model gets, and how their cells become inputs");
   public static final Setting<String> IGNORED =

@@ -127,7 +127,7 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
 
   /**
    * Estimates the heap that an agent needs for a run at its peak, in bytes, while the network is
-   * dense. The samples are not included. docs/operations.md has the rule.
+   * dense. The samples are not included. docs/performance.md has the rule.
    */
   public static long agentHeap(TrainingPlan run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);

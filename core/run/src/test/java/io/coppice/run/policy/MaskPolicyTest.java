@@ -36,7 +36,7 @@ class MaskPolicyTest {
             "magnitude",
             "none",
             "prunefl",
-            "random-sparse", // the example of docs/policies.md
+            "random-sparse", // the example of docs/algorithms.md
             "snip",
             "surgeon",
             "units");

@@ -11,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/** Compares docs/policies.md with the code. */
+/** Compares the pages on pruning policies with the code. */
 class PolicyDocsTest {
 
   private static final Path MODULE = Path.of(System.getProperty("basedir", ""));
@@ -21,7 +21,8 @@ class PolicyDocsTest {
     String source =
         Files.readString(
             MODULE.resolve("src/test/java/io/coppice/run/policy/example/RandomSparse.java"));
-    assertThat(docs()).contains("\n```java\n" + source + "```\n");
+    assertThat(Files.readString(Repository.file("docs/algorithms.md")))
+        .contains("\n```java\n" + source + "```\n");
   }
 
   @Test

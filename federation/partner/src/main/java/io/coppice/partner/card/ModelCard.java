@@ -60,7 +60,7 @@ import java.util.stream.Stream;
  * only what all partners can read in the shared Kafka log, until {@link #testOn} adds scores on one
  * partner's private data ("the owner's data").
  *
- * @param json the card's content, as described in docs/model-files.md; many methods modify it
+ * @param json the card's content, as described in docs/model-metadata.md; many methods modify it
  * @param known the novelty detector, which lets an image classifier answer "unknown". It is stored
  *     in a separate file, because it can reveal which photos were used
  * @param exact the model before it was {@linkplain #rounded quantised}, if available
