@@ -49,6 +49,21 @@ public record Markdown(Path file, String text) {
         .filter(line -> language.equals("sh") ? !line.isEmpty() : COPPICE.matcher(line).find());
   }
 
+  /** The text of each code block. */
+  public Stream<String> blocks() {
+    return BLOCK.matcher(text).results().map(block -> block.group(2));
+  }
+
+  /** The part of the page from this second-level heading to the next one. */
+  public Markdown section(String heading) {
+    return new Markdown(
+        file,
+        Stream.of(text.split("(?m)^## "))
+            .filter(part -> part.startsWith(heading + "\n"))
+            .findFirst()
+            .orElseThrow(() -> new AssertionError(this + " has no section '" + heading + "'.")));
+  }
+
   /** The code inside sentences and tables. */
   public Stream<String> spans() {
     return find(SPAN, prose()).map(span -> span.replace('\n', ' '));

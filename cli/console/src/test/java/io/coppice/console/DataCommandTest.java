@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,6 +32,13 @@ class DataCommandTest {
         .containsPattern("malignant +170 +37.3 %")
         .containsPattern("mean radius +14.118 +3.5252 +numbers")
         .contains("  coppice demo --data " + TABLE + System.lineSeparator());
+  }
+
+  @Test
+  void printsWhatTheGuideShows() {
+    ShownOutput.in("docs/data.md", "samples for training")
+        .varying("data/breast-cancer")
+        .assertPrinted(CommandRun.of("data", "check", TABLE).out());
   }
 
   @Test

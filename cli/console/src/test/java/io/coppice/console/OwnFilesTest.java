@@ -7,12 +7,14 @@ import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataLocation;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -73,6 +75,13 @@ class OwnFilesTest {
 
   private static void write(String name, String text) throws IOException {
     Files.writeString(temporary.resolve(name), text);
+  }
+
+  @Test
+  void aSoundModelIsDescribedAsInTheGuide() {
+    ShownOutput.in("docs/models.md", "takes samples of")
+        .varying("my.onnx")
+        .assertPrinted(CommandRun.of("model", "check", MODEL.toString()).out());
   }
 
   @ParameterizedTest

@@ -26,6 +26,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.testing.Await;
 import io.coppice.testing.JavaProcess;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.Tools;
 import java.io.File;
 import java.io.IOException;
@@ -143,6 +144,9 @@ class VideoPredictionTest {
     assertThat(changes.toString().lines())
         .containsExactly(
             "0:00:00.000  red  1.00", "0:00:01.300  blue  0.80", "0:00:02.300  (no answer)");
+    ShownOutput.in("docs/camera.md", "cardboard")
+        .varying("cardboard", "plastic")
+        .assertPrinted(changes.toString());
     assertThat(events.toString().lines())
         .hasSize(3)
         .contains(
@@ -190,6 +194,7 @@ class VideoPredictionTest {
         .contains("0:00:00.000  lawn: green", "Objects: 2.")
         .containsPattern("(?s)track (\\d) appears  red .*track \\1 leaves  red")
         .containsPattern("(?s)track (\\d) appears  blue .*track \\1 leaves  blue");
+    ShownOutput.in("docs/camera.md", "appears").varying("person").assertPrinted(run.err());
     assertThat(run.out())
         .containsPattern(
             "\\{\"frame\":11,\"seconds\":1.000,\"track\":\\d,\"left\":50,\"top\":10,\"right\":70,\"bottom\":30,\"class\":\"red\",\"probability\":1.0");

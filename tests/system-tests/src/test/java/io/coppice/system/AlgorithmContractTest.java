@@ -46,6 +46,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Partners;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -179,7 +180,7 @@ class AlgorithmContractTest {
     cluster.startKeepers(PARTNERS, memory);
     RunLog log = runThrough(define("column-means", Kind.PRIVATE, "example"));
     assertThat(log.run().algorithm().outcome(log.run(), last(log)))
-        .contains("age: 49.50\ndose: 4.50");
+        .contains(ShownOutput.in("docs/algorithms.md", "age: ").text() + "dose: 4.50");
     assertThat(RunView.of(cluster.kafka(), log.run()).finished()).isPresent();
 
     try (RunFollower late =

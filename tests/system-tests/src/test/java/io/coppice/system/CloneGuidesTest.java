@@ -7,6 +7,7 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.Tools;
 import java.awt.BasicStroke;
 import java.awt.Graphics2D;
@@ -52,6 +53,7 @@ class CloneGuidesTest {
               guide.next("--watch")
                   + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
       start.await("waits for agents");
+      ShownOutput.in("docs/runs.md", "is defined").varying("lenet5").assertPrinted(start.output());
 
       TrainingPlan run = TrainingPlans.find(cluster.kafka(), Optional.of("mnist-1")).orElseThrow();
       List.of("south-1", "south-2", "south-3").forEach(agent -> cluster.startAgent(run, agent));
@@ -102,7 +104,8 @@ class CloneGuidesTest {
 
   private static void microcontroller(Machine laptop, Guide guide) {
     laptop.shell(guide.next("demo") + " --agents 2 --partition iid --rounds 21");
-    assertThat(laptop.shell(guide.next("export"))).contains("digits_predict() needs");
+    ShownOutput.in("docs/model-files.md", "of flash")
+        .assertPrinted(laptop.shell(guide.next("export")));
     guide.skip("sudo apt-get install gcc-arm-none-eabi qemu-system-arm", "it needs root");
     laptop.shell(guide.next("board=") + "; " + guide.next("gcc"));
     assertThat(laptop.shell(guide.next("qemu"))).isEqualTo("7\n");

@@ -22,6 +22,7 @@ import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.SmallMnist;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -71,6 +72,13 @@ class DemoLogTest {
     assertThat(trained.out())
         .contains(
             "After 2 rounds", "Verified: 4 updates", "  coppice tail rounds --dir " + directory);
+    // Unlike the guides' runs, this one has a rare class, and is too short to save traffic.
+    String usual =
+        trained.out().replaceAll("balanced accuracy .*?\\), | and cost| \\(a cost\\)", "");
+    ShownOutput.in("docs/demo.md", "What pruning saved").assertPrinted(usual);
+    ShownOutput.in("docs/improve.md", "Recall:")
+        .varying("AUC 0.9997, ", "benign", "malignant")
+        .assertPrinted(trained.out());
     JsonNode figures = JSON.readTree(report.toFile());
     run = figures.get("run").textValue();
     assertThat(figures.get("rounds")).hasSize(2);
@@ -95,6 +103,15 @@ class DemoLogTest {
       assertThat(audit.out())
           .contains("Recomputed bit for bit: 2 rounds, 4 updates, 3 aggregates and 1 mask")
           .containsPattern("Seal: [0-9a-f]{64}");
+      ShownOutput.in("docs/audit.md", "Seal:")
+          .varying("comparison-prunefl")
+          .assertPrinted(audit.out());
+      ShownOutput.in("docs/docker.md", "is verified")
+          .varying("digits")
+          .assertPrinted(usual + audit.out());
+      ShownOutput.in("docs/kubernetes.md", "is verified")
+          .varying("digits")
+          .assertPrinted(audit.out());
       itsLogCanBeTailed();
       aRoundIsExplained();
       aModelOfTheLogPredicts(data, figures.get("rounds"));
@@ -383,6 +400,9 @@ class DemoLogTest {
         .first()
         .asString()
         .contains("after round 1: lenet5, mask 1, density 0.");
+    ShownOutput.in("docs/model-files.md", "its model card")
+        .varying("digits.onnx")
+        .assertPrinted(run.out());
     assertThat(run.out()).containsPattern(onnx + " has [0-9.]+ kB");
     assertThat(run.out()).contains("rounded to 8 bits, the file has accuracy");
     assertThat(run.out()).contains("older runtimes", "--float").doesNotContain("memory to load");

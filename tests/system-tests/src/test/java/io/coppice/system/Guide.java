@@ -7,14 +7,22 @@ import io.coppice.testing.Repository;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
-/** The commands of a page. A test must take all of them, in their order. */
+/** The commands of a page or section. A test must take all of them, in their order. */
 final class Guide implements AutoCloseable {
 
   private final Markdown page;
   private final Deque<String> commands;
 
   Guide(String file) {
-    page = Markdown.read(Repository.file(file));
+    this(Markdown.read(Repository.file(file)));
+  }
+
+  Guide(String file, String section) {
+    this(Markdown.read(Repository.file(file)).section(section));
+  }
+
+  private Guide(Markdown page) {
+    this.page = page;
     commands = new ArrayDeque<>(page.commands());
   }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Collections;
@@ -36,6 +37,12 @@ class GuidesTest extends CoalitionStory {
       series(retraining);
       thinLinks();
       years(retraining);
+    }
+    try (Guide guide = new Guide("docs/operations.md", "Free the disk")) {
+      archive(guide);
+    }
+    try (Guide guide = new Guide("docs/operations.md", "Give the host a new name")) {
+      rename(guide);
     }
   }
 
@@ -68,10 +75,12 @@ class GuidesTest extends CoalitionStory {
       reader.shell(guide.next("--write-schema"));
       Files.copy(reader.file("data.yaml"), operator.file("schema.yaml"));
       // These partners are too small to validate, and the later guides need scores.
-      assertThat(operator.shell(guide.next("run start") + " --data test.csv"))
-          .contains("Run tumours-1 is finished");
-      assertThat(reader.shell(guide.next("result")))
-          .contains("Run tumours-1 is verified.", "On patients.csv");
+      ShownOutput.in("docs/coalitions.md", "is finished")
+          .varying("AUC 0.9994, accuracy 0.9748", "accuracy 0.6303")
+          .assertPrinted(operator.shell(guide.next("run start") + " --data test.csv"));
+      ShownOutput.in("docs/coalitions.md", "is verified")
+          .varying("AUC 0.9979, accuracy 0.9800")
+          .assertPrinted(reader.shell(guide.next("result")));
       awaitFile("clinic-a/current/model.onnx");
       write(reader.file("today.csv"), head, rows.subList(560, 565));
       reader.shell(guide.next("predict"));
@@ -89,7 +98,8 @@ class GuidesTest extends CoalitionStory {
   }
 
   private void series(Guide guide) throws IOException {
-    assertThat(operator.shell(guide.next("--from"))).contains("Continues from run tumours-1");
+    ShownOutput.in("docs/retraining.md", "Continues from")
+        .assertPrinted(operator.shell(guide.next("--from")));
     awaitEnd("tumours-2");
     awaitChoice(reader, "tumours-2"); // a partner that is two runs behind would skip this model
     operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
@@ -118,10 +128,14 @@ class GuidesTest extends CoalitionStory {
 
     assertThat(operator.shell(guide.next("invite"))).contains("clinic-d.invitation");
     assertThat(operator.shell(guide.next("--withdraw"))).contains("is no longer invited");
+  }
 
+  private void archive(Guide guide) {
     operator.shell(guide.next("/mnt/archive", "archive"));
     assertThat(operator.shell(guide.next("/mnt/archive", "archive"))).contains("is verified.");
+  }
 
+  private void rename(Guide guide) throws IOException {
     joins.values().forEach(Command::kill);
     host.kill();
     operator.shell(guide.next("rm"));

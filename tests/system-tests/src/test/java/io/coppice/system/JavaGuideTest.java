@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.CoppiceVersion;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -63,6 +64,7 @@ class JavaGuideTest extends CoalitionStory {
 
       example.await("Predicted: ill {");
       assertThat(example.exitCode()).isZero();
+      ShownOutput.in("docs/java.md", "Predicted:").assertPrinted(example.output());
     }
     assertThat(clinic.file("target/dependency").toFile().listFiles())
         .filteredOn(JavaGuideTest::hasGuava)

@@ -2,6 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
@@ -58,6 +59,9 @@ class OtherNamesTest extends CoalitionStory {
     join.await("'columns: {gender: sex, YOUR_TITLE: crp}'");
     join.await("The other partners wait for you: run stay-1-statistics");
     awaitStatus("stay-1-statistics", "It waits for north;");
+    ShownOutput.in("docs/troubleshooting.md", "It waits for")
+        .varying("tumours-2", "clinic-c")
+        .assertPrinted(command("run status stay-1-statistics"));
     List.copyOf(joins.values()).getLast().await("has not begun, because it waits for north.");
     append(north, "columns: {gender: sex}\nmissing: [crp]");
     join.await("There is no class");

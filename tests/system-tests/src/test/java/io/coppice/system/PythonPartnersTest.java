@@ -36,6 +36,7 @@ import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.Tools;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -141,6 +142,9 @@ class PythonPartnersTest {
     assertThat(log.closed()).allMatch(closed -> closed.getContributors().size() == 3);
     assertThat(log.masks()).extracting(MaskPublished::getDensity).containsExactly(1.0, 0.5, 0.25);
     assertThat(output("clinic-1")).containsOnlyOnce("Pruning left 578 of 2,114 parameters");
+    ShownOutput.in("docs/pytorch.md", "You have the weights")
+        .varying("pruned")
+        .assertPrinted(output("clinic-1"));
     RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
     float[] pruned = model.parameters().clone();
     model.mask().zeroPruned(pruned);

@@ -18,6 +18,7 @@ import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.Markdown;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -118,7 +119,9 @@ class TenantTest {
 
     assertThat(succeed("auditor", "audit verify tenant"))
         .contains("3 rounds", "Run tenant is verified");
-    assertThat(succeed("operator", "workload")).contains("0,1,2,3");
+    String workload = succeed("operator", "workload");
+    assertThat(workload).contains("0,1,2,3");
+    ShownOutput.in("docs/kafka.md", "sums partitions").varying("demo").assertPrinted(workload);
     var anonymous = new ConfluentSchemaRegistry(registry, Map.of());
     assertThatThrownBy(() -> anonymous.idOf("coppice.rounds-value", Schema.create(Schema.Type.INT)))
         .hasMessageContaining("may not register it");
@@ -145,7 +148,7 @@ class TenantTest {
   private static List<NewTopic> topicsOfTheGuide() {
     List<NewTopic> topics = new ArrayList<>();
     Pattern.compile("(?m)^\\| (`coppice.*) \\| (\\d+) \\| (.*) \\|$")
-        .matcher(Markdown.read(Repository.file("docs/operations.md")).text())
+        .matcher(Markdown.read(Repository.file("docs/kafka.md")).text())
         .results()
         .forEach(
             row -> {

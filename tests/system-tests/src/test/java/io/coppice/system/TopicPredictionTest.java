@@ -12,6 +12,7 @@ import io.coppice.serving.Stays;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.Tools;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -444,7 +445,11 @@ class TopicPredictionTest {
         partner.file("events.jsonl"), "{\"patient\":\"T2\",\"crp\":8,\"oxygen\":null}\n");
 
     try (Guide guide = new Guide("docs/predict.md")) {
-      assertThat(partner.shell(guide.next("today.csv"))).contains("T1", "ill");
+      String answers = partner.shell(guide.next("today.csv"));
+      assertThat(answers).contains("T1", "ill");
+      ShownOutput.in("docs/predict.md", "T0002")
+          .varying("home", "readmitted")
+          .assertPrinted(answers);
       assertThat(partner.shell(guide.next("--data -"))).contains("\"patient\":\"T2\"");
       partner.shell(guide.next("localhost:9092", brokers));
       partner

@@ -2,6 +2,7 @@ package io.coppice.protocol.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.testing.ShownOutput;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -21,6 +22,9 @@ class ProgressTest {
     assertThat(told)
         .hasSize(2)
         .endsWith("Sending updates: 560 kB of 800 kB at 64 kbit/s, about 0:30 left.");
+    ShownOutput.in("docs/thin-links.md", "kbit/s")
+        .varying("Receiving")
+        .assertPrinted(told.getLast());
   }
 
   @Test
