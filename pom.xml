@@ -88,6 +88,8 @@
     <logback.version>1.6.10</logback.version>
     <micronaut.platform.version>4.10.17</micronaut.platform.version>
     <micronaut.version>4.10.37</micronaut.version>
+    <javacpp.version>1.5.13</javacpp.version>
+    <openblas.version>0.3.31-${javacpp.version}</openblas.version>
     <nd4j.version>1.0.0-M2.1</nd4j.version>
     <netty.version>4.2.22.Final</netty.version>
     <flink.version>2.3.0</flink.version>
@@ -291,6 +293,29 @@
         <groupId>commons-net</groupId>
         <artifactId>commons-net</artifactId>
         <version>3.13.0</version> <!-- ND4J's has CVE-2021-37533 -->
+      </dependency>
+      <!-- ND4J's own OpenBLAS takes slow kernels on newer processors: https://github.com/OpenMathLib/OpenBLAS/issues/4267 -->
+      <dependency>
+        <groupId>org.bytedeco</groupId>
+        <artifactId>javacpp</artifactId>
+        <version>${javacpp.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bytedeco</groupId>
+        <artifactId>javacpp</artifactId>
+        <version>${javacpp.version}</version>
+        <classifier>${nd4j.platform}</classifier>
+      </dependency>
+      <dependency>
+        <groupId>org.bytedeco</groupId>
+        <artifactId>openblas</artifactId>
+        <version>${openblas.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bytedeco</groupId>
+        <artifactId>openblas</artifactId>
+        <version>${openblas.version}</version>
+        <classifier>${nd4j.platform}</classifier>
       </dependency>
       <!-- The reader of Excel files needs newer ones of these than ND4J brings. -->
       <dependency>
@@ -727,7 +752,7 @@
           <!-- Brokers that tests kill complain a lot. Their output is in target/surefire-reports. -->
           <redirectTestOutputToFile>${maven.test.redirectTestOutputToFile}</redirectTestOutputToFile>
           <environmentVariables>
-            <!-- One thread per agent, because agents run in parallel (docs/architecture.md). -->
+            <!-- As in the launcher: ND4J needs no threads of its own. -->
             <OMP_NUM_THREADS>1</OMP_NUM_THREADS>
             <!-- The launcher must not replace the classes of running tests. -->
             <COPPICE_BUILD>no</COPPICE_BUILD>
@@ -870,7 +895,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- Takes native libraries only for the machine that builds. With oneDNN, ND4J is faster. -->
+    <!-- Takes native libraries only for the machine that builds. -->
     <profile>
       <id>linux-x86_64</id>
       <activation>
@@ -880,7 +905,7 @@
         </os>
       </activation>
       <properties>
-        <nd4j.platform>linux-x86_64-onednn</nd4j.platform>
+        <nd4j.platform>linux-x86_64</nd4j.platform>
         <rocksdb.platform>linux64</rocksdb.platform>
         <zstd.platform>linux_amd64</zstd.platform>
       </properties>

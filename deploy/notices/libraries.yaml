@@ -64,7 +64,6 @@ inside:
     - {name: bzip2, licenses: [bzip2-1.0.6], copyright: Copyright (c) 1996-2019 Julian R Seward}
     - {name: zlib, licenses: [Zlib], copyright: Copyright (c) Jean-loup Gailly and Mark Adler}
   nd4j-native:
-    - {name: oneDNN, licenses: [Apache-2.0], copyright: Copyright (c) Intel Corporation}
     - {name: GCC libgomp, licenses: [GPL-3.0-or-later], copyright: "Free Software Foundation, with https://www.gnu.org/licenses/gcc-exception-3.1"}
   openblas:
     - {name: OpenBLAS, licenses: [BSD-3-Clause], copyright: Copyright (c) 2011-2014 The OpenBLAS Project}
