@@ -143,10 +143,7 @@ final class BuiltInWorkload implements Workload {
 
     @Override
     public void close() {
-      if (evaluator != null) {
-        evaluator.close();
-        evaluator = null;
-      }
+      evaluator = null;
     }
   }
 }

@@ -27,9 +27,10 @@ import java.util.function.Supplier;
 
 /**
  * What the agents of a process share. One of them reads the log for all, and the device is measured
- * once. An agent computes with one thread, so more agents than cores would only evict each other's
- * caches: the others wait. A trainer's buffers are several times the model, so there are only as
- * many trainers as agents that compute.
+ * once. More computing agents than cores would only evict each other's caches, so the others wait.
+ * Large layers also use the cores that no agent needs ({@link io.coppice.engine.Cores}). A
+ * trainer's buffers are several times the model, so there are only as many trainers as agents that
+ * compute.
  */
 public final class SharedDevice implements Device {
 

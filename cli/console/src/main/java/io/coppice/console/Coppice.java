@@ -22,6 +22,7 @@ import io.coppice.console.serve.RegistryCommand;
 import io.coppice.console.serve.ServeCommand;
 import io.coppice.console.serve.WorkloadCommand;
 import io.coppice.console.tail.TailCommand;
+import io.coppice.engine.Nd4jSupport;
 import io.coppice.keeper.KeeperProgram;
 import io.coppice.pruning.service.PruningProgram;
 import io.coppice.relay.RelayProgram;
@@ -72,8 +73,12 @@ public final class Coppice implements Callable<Integer> {
   }
 
   public static void main(String... args) {
+    boolean isProgram = args.length > 0 && PROGRAMS.contains(args[0]);
     if (System.getProperty("logback.configurationFile") == null) {
-      LogFile.start(args.length > 0 && PROGRAMS.contains(args[0]));
+      LogFile.start(isProgram);
+    }
+    if (!isProgram) {
+      Nd4jSupport.onFallback(System.err::println); // the terminal does not show their log
     }
     loadVectorApi();
     try {

@@ -14,36 +14,41 @@ final class ActivationLayer extends Layer {
 
   @Override
   void forward(boolean training) {
-    for (int c = 0; c < in.shape().channels(); c++) {
-      for (int y = 0; y < in.shape().height(); y++) {
-        int p = in.row(c, y);
-        int q = out.row(c, y);
-        for (int i = 0; i < in.runLength(); i++) {
-          double x = in.values()[p + i];
-          out.values()[q + i] = (float) spec.curve().value(x, spec.a(), spec.b());
-        }
-      }
-    }
+    Cores.forEachChannel(
+        in,
+        c -> {
+          for (int y = 0; y < in.shape().height(); y++) {
+            int p = in.row(c, y);
+            int q = out.row(c, y);
+            for (int i = 0; i < in.runLength(); i++) {
+              double x = in.values()[p + i];
+              out.values()[q + i] = (float) spec.curve().value(x, spec.a(), spec.b());
+            }
+          }
+        });
   }
 
   @Override
   void backward(TrainingStep step) {
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
-    for (int c = 0; c < in.shape().channels(); c++) {
-      for (int y = 0; y < in.shape().height(); y++) {
-        int p = in.row(c, y);
-        int g = by.row(c, y);
-        int q = to.row(c, y);
-        for (int i = 0; i < in.runLength(); i++) {
-          float gradient = by.values()[g + i];
-          // After a ReLU or a max-pooling most gradients are zero, and a slope is expensive.
-          to.values()[q + i] =
-              gradient == 0
-                  ? 0
-                  : (float) (gradient * spec.curve().slope(in.values()[p + i], spec.a(), spec.b()));
-        }
-      }
-    }
+    Cores.forEachChannel(
+        in,
+        c -> {
+          for (int y = 0; y < in.shape().height(); y++) {
+            int p = in.row(c, y);
+            int g = by.row(c, y);
+            int q = to.row(c, y);
+            for (int i = 0; i < in.runLength(); i++) {
+              float gradient = by.values()[g + i];
+              // After a ReLU or a max-pooling most gradients are zero, and a slope is expensive.
+              to.values()[q + i] =
+                  gradient == 0
+                      ? 0
+                      : (float)
+                          (gradient * spec.curve().slope(in.values()[p + i], spec.a(), spec.b()));
+            }
+          }
+        });
   }
 }

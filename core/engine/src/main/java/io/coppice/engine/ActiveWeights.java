@@ -14,15 +14,23 @@ final class ActiveWeights {
   }
 
   static void gather(float[] parameters, int offset, int[] indices, float[] values) {
-    for (int k = 0; k < indices.length; k++) {
-      values[k] = parameters[offset + indices[k]];
-    }
+    Cores.splitArray(
+        indices.length,
+        (from, to) -> {
+          for (int k = from; k < to; k++) {
+            values[k] = parameters[offset + indices[k]];
+          }
+        });
   }
 
   static void scatter(float[] values, int[] indices, float[] parameters, int offset) {
-    for (int k = 0; k < indices.length; k++) {
-      parameters[offset + indices[k]] = values[k];
-    }
+    Cores.splitArray(
+        indices.length,
+        (from, to) -> {
+          for (int k = from; k < to; k++) {
+            parameters[offset + indices[k]] = values[k];
+          }
+        });
   }
 
   /** A step of SGD on the active weights. */

@@ -42,17 +42,25 @@ final class AllWeightGradients {
       if (sums == null) {
         sums = new float[gradients.length];
       }
-      for (int i = 0; i < sums.length; i++) {
-        sums[i] += gradients[i];
-      }
+      Cores.splitArray(
+          sums.length,
+          (from, to) -> {
+            for (int i = from; i < to; i++) {
+              sums[i] += gradients[i];
+            }
+          });
     }
   }
 
   /** The gradients of some weights in the last step. */
   void gather(int[] weights, float[] target) {
-    for (int k = 0; k < weights.length; k++) {
-      target[k] = gradients[places.applyAsInt(weights[k])];
-    }
+    Cores.splitArray(
+        weights.length,
+        (from, to) -> {
+          for (int k = from; k < to; k++) {
+            target[k] = gradients[places.applyAsInt(weights[k])];
+          }
+        });
   }
 
   void forget() {
@@ -64,9 +72,13 @@ final class AllWeightGradients {
     if (sums == null) {
       return;
     }
-    for (int w = 0; w < weights; w++) {
-      target.add(offset + w, sums[places.applyAsInt(w)]);
-    }
+    Cores.splitArray(
+        weights,
+        (from, to) -> {
+          for (int w = from; w < to; w++) {
+            target.add(offset + w, sums[places.applyAsInt(w)]);
+          }
+        });
     forget();
   }
 }

@@ -23,13 +23,15 @@ final class AveragePoolLayer extends Layer {
   }
 
   private void visit(Visitor visitor) {
-    for (int c = 0; c < out.shape().channels(); c++) {
-      for (int y = 0; y < out.shape().height(); y++) {
-        for (int x = 0; x < out.shape().width(); x++) {
-          visit(visitor, c, y, x);
-        }
-      }
-    }
+    Cores.forEachChannel(
+        in,
+        c -> {
+          for (int y = 0; y < out.shape().height(); y++) {
+            for (int x = 0; x < out.shape().width(); x++) {
+              visit(visitor, c, y, x);
+            }
+          }
+        });
   }
 
   private void visit(Visitor visitor, int c, int y, int x) {

@@ -1,19 +1,26 @@
 package io.coppice.engine;
 
+import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.LayerSpec;
-import java.util.function.DoubleUnaryOperator;
+import java.util.function.Supplier;
 
 /**
  * Batch normalisation, by the batch's statistics in training and by the running ones in inference.
  */
 final class BatchNormLayer extends NormLayer {
 
+  private final Supplier<Kernels> kernels;
   private final LayerSpec.BatchNorm spec;
   private final int channels = in.shape().channels();
   private final float[] scale = tensor(0);
   private final float[] bias = tensor(1);
   private final float[] runningMean = tensor(2);
   private final float[] runningVariance = tensor(3);
+
+  /** Consecutive values without empty samples: a row of a full batch, or else one pixel. */
+  private final int piece = in.samples() == in.batch() ? in.runLength() : in.samples();
+
+  private final int piecePitch = Math.max(piece, in.batch());
 
   /** Used by the last forward pass. */
   private final float[] mean = new float[channels];
@@ -23,8 +30,14 @@ final class BatchNormLayer extends NormLayer {
   /**
    * @param offset of the layer's first parameter
    */
-  BatchNormLayer(LayerSpec.BatchNorm spec, FeatureMaps in, FeatureMaps out, int offset) {
+  BatchNormLayer(
+      Supplier<Kernels> kernels,
+      LayerSpec.BatchNorm spec,
+      FeatureMaps in,
+      FeatureMaps out,
+      int offset) {
     super(in, out, offset, 4, in.shape().channels());
+    this.kernels = kernels;
     this.spec = spec;
   }
 
@@ -39,19 +52,28 @@ final class BatchNormLayer extends NormLayer {
       throw new IllegalStateException(
           "Batch normalisation needs at least 2 values of each channel in a batch to train.");
     }
-    for (int c = 0; c < channels; c++) {
-      double variance = runningVariance[c];
-      mean[c] = runningMean[c];
-      if (training) {
-        float centre = (float) mean(c, x -> x);
-        mean[c] = centre;
-        variance = mean(c, x -> (double) ((float) x - centre) * ((float) x - centre));
-        double unbiased = variance * count() / (count() - 1);
-        runningMean[c] = moved(runningMean[c], mean[c]);
-        runningVariance[c] = moved(runningVariance[c], unbiased);
-      }
-      inverseDeviation[c] = (float) (1 / Math.sqrt(variance + spec.epsilon()));
-      normalise(c);
+    Cores.forEachChannel(in, c -> forward(c, training, kernels.get()));
+  }
+
+  private void forward(int c, boolean training, Kernels now) {
+    float[] x = in.values();
+    double variance = runningVariance[c];
+    mean[c] = runningMean[c];
+    if (training) {
+      mean[c] = (float) (sum(in, c, (p, _) -> now.sum(x, p, piece)) / count());
+      variance =
+          sum(in, c, (p, _) -> now.centredDot(x, p, mean[c], x, p, mean[c], piece)) / count();
+      double unbiased = variance * count() / (count() - 1);
+      runningMean[c] = moved(runningMean[c], mean[c]);
+      runningVariance[c] = moved(runningVariance[c], unbiased);
+    }
+    inverseDeviation[c] = (float) (1 / Math.sqrt(variance + spec.epsilon()));
+    float factor = scale[c] * inverseDeviation[c];
+
+    for (int y = 0; y < in.shape().height(); y++) {
+      int p = in.row(c, y);
+      now.combine(
+          0, x, p, factor, x, p, mean[c], bias[c], out.values(), out.row(c, y), in.runLength());
     }
   }
 
@@ -59,68 +81,54 @@ final class BatchNormLayer extends NormLayer {
     return (float) ((1 - spec.momentum()) * running + spec.momentum() * batch);
   }
 
-  private double mean(int c, DoubleUnaryOperator of) {
-    double sum = 0;
-    for (int y = 0; y < in.shape().height(); y++) {
-      for (int x = 0; x < in.shape().width(); x++) {
-        int p = in.row(c, y) + x * in.batch();
-        for (int n = 0; n < in.samples(); n++) {
-          sum += of.applyAsDouble(in.values()[p + n]);
-        }
-      }
-    }
-    return sum / count();
+  /** A function of the piece that starts at p in the input, and at q in other maps. */
+  private interface Summand {
+    float of(int p, int q);
   }
 
-  private void normalise(int c) {
-    float factor = scale[c] * inverseDeviation[c];
-    float shift = bias[c] - mean[c] * factor;
+  /** Sums over a channel's pieces in double precision, because there may be very many. */
+  private double sum(FeatureMaps other, int c, Summand summand) {
+    double sum = 0;
     for (int y = 0; y < in.shape().height(); y++) {
-      int p = in.row(c, y);
-      int q = out.row(c, y);
-      for (int i = 0; i < in.runLength(); i++) {
-        out.values()[q + i] = in.values()[p + i] * factor + shift;
+      for (int i = 0; i < in.runLength(); i += piecePitch) {
+        sum += summand.of(in.row(c, y) + i, other.row(c, y) + i);
       }
     }
+    return sum;
   }
 
   @Override
   void backward(TrainingStep step) {
-    FeatureMaps by = outGradient();
-    for (int c = 0; c < channels; c++) {
-      double sum = 0;
-      double product = 0;
-      for (int y = 0; y < in.shape().height(); y++) {
-        for (int x = 0; x < in.shape().width(); x++) {
-          int p = in.row(c, y) + x * in.batch();
-          int g = by.row(c, y) + x * in.batch();
-          for (int n = 0; n < in.samples(); n++) {
-            double gradient = by.values()[g + n];
-            sum += gradient;
-            product += gradient * (in.values()[p + n] - mean[c]) * inverseDeviation[c];
-          }
-        }
-      }
-      if (inGradient() != null) {
-        inputGradient(c, (float) (sum / count()), (float) (product / count()));
-      }
-      learn(c, (float) product, (float) sum, step);
-    }
+    Cores.forEachChannel(in, c -> backward(c, step, kernels.get()));
   }
 
-  private void inputGradient(int c, float meanGradient, float meanProduct) {
+  private void backward(int c, TrainingStep step, Kernels now) {
+    FeatureMaps by = outGradient();
+    double sum = sum(by, c, (_, q) -> now.sum(by.values(), q, piece));
+    double product =
+        inverseDeviation[c]
+            * sum(
+                by, c, (p, q) -> now.centredDot(in.values(), p, mean[c], by.values(), q, 0, piece));
+    if (inGradient() != null) {
+      inputGradient(c, sum / count(), product / count(), now);
+    }
+    learn(c, (float) product, (float) sum, step);
+  }
+
+  /** Computes {@code factor * (gradient - meanGradient - normalised input * meanProduct)}. */
+  private void inputGradient(int c, double meanGradient, double meanProduct, Kernels now) {
     FeatureMaps by = outGradient();
     FeatureMaps to = inGradient();
     float factor = scale[c] * inverseDeviation[c];
+    float slope = (float) (-factor * inverseDeviation[c] * meanProduct);
+    float shift = (float) (-factor * meanGradient);
     for (int y = 0; y < in.shape().height(); y++) {
-      for (int x = 0; x < in.shape().width(); x++) {
-        int p = in.row(c, y) + x * in.batch();
-        int g = by.row(c, y) + x * in.batch();
-        int q = to.row(c, y) + x * in.batch();
-        for (int n = 0; n < in.samples(); n++) {
-          float normal = (in.values()[p + n] - mean[c]) * inverseDeviation[c];
-          to.values()[q + n] = factor * (by.values()[g + n] - meanGradient - normal * meanProduct);
-        }
+      for (int i = 0; i < in.runLength(); i += piecePitch) {
+        int g = by.row(c, y) + i;
+        int p = in.row(c, y) + i;
+        int o = to.row(c, y) + i;
+        now.combine(
+            factor, by.values(), g, slope, in.values(), p, mean[c], shift, to.values(), o, piece);
       }
     }
   }

@@ -75,7 +75,10 @@ record ChainBuilder(
     for (int i = 0; i < specs.size(); i++) {
       LayerSpec spec = specs.get(i);
       Optional<Form> wanted = wantedForm(spec);
-      if (wanted.isPresent() && !wanted.get().isServedBy(current)) {
+      // A convolution's input gradient spills into the slack, where an earlier one needs zeros.
+      boolean joinsConvolutions =
+          training && i > 0 && isConvolution(specs.get(i - 1)) && isConvolution(spec);
+      if (wanted.isPresent() && (joinsConvolutions || !wanted.get().isServedBy(current))) {
         chain.add(new CopyLayer(current, wanted.get().create(current.shape(), samples)));
         current = chain.getLast().out;
       }
@@ -101,20 +104,28 @@ record ChainBuilder(
               ? FeatureMaps.oneRunEach(stack.output(i), samples)
               : form.create(stack.output(i), samples);
       chain.add(
-          rectified ? new MaxPool2Layer(kernels, current, out, true) : layer(spec, current, out));
+          rectified
+              ? new MaxPool2Layer(kernels, current, out, true)
+              : layer(spec, current, out, specs.subList(i + 1, specs.size())));
       current = out;
     }
     return new LayerChain(in, chain, current);
   }
 
-  private Layer layer(LayerSpec spec, FeatureMaps in, FeatureMaps out) {
+  private static boolean isConvolution(LayerSpec layer) {
+    return layer instanceof LayerSpec.Convolution
+        || layer instanceof LayerSpec.DepthwiseConvolution;
+  }
+
+  private Layer layer(LayerSpec spec, FeatureMaps in, FeatureMaps out, List<LayerSpec> following) {
     return switch (spec) {
-      case LayerSpec.Convolution own -> convolution(own, in, out, own.rows(), own.columns());
+      case LayerSpec.Convolution own ->
+          convolution(own, in, out, own.rows(), own.columns(), following);
       case LayerSpec.DepthwiseConvolution own ->
-          convolution(own, in, out, own.rows(), own.columns());
+          convolution(own, in, out, own.rows(), own.columns(), following);
       case LayerSpec.Linear own -> new LinearLayer(this, own, in, out);
       case LayerSpec.BatchNorm own ->
-          new BatchNormLayer(own, in, out, tensor(own.name(), Role.WEIGHT).offset());
+          new BatchNormLayer(kernels, own, in, out, tensor(own.name(), Role.WEIGHT).offset());
       case LayerSpec.LayerNorm own ->
           new SampleNormLayer(in, out, tensor(own.name(), Role.WEIGHT), 1, own.epsilon());
       case LayerSpec.GroupNorm own ->
@@ -149,11 +160,35 @@ record ChainBuilder(
   }
 
   private Layer convolution(
-      LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out, Axis rows, Axis columns) {
+      LayerSpec.Weighted spec,
+      FeatureMaps in,
+      FeatureMaps out,
+      Axis rows,
+      Axis columns,
+      List<LayerSpec> following) {
     boolean depthwise = spec instanceof LayerSpec.DepthwiseConvolution;
     Window window =
         new Window(in.shape().channels(), out.shape().channels(), rows, columns, depthwise);
-    return new ConvolutionLayer(this, spec, in, out, window);
+    return new ConvolutionLayer(this, spec, in, out, window, gradientDensity(following));
+  }
+
+  /**
+   * Estimates the share of non-zero gradients that these layers pass back. A ReLU stops about half,
+   * and a max-pooling all but one per window. Other layers, such as batch normalisation, give every
+   * value a gradient again.
+   */
+  private static double gradientDensity(List<LayerSpec> layers) {
+    if (layers.isEmpty()) {
+      return 1;
+    }
+    List<LayerSpec> rest = layers.subList(1, layers.size());
+    return switch (layers.getFirst()) {
+      case LayerSpec.Relu _ -> gradientDensity(rest) / 2;
+      case LayerSpec.MaxPool own ->
+          gradientDensity(rest) / own.rows().stride() / own.columns().stride();
+      case LayerSpec.Activation _ -> gradientDensity(rest);
+      default -> 1;
+    };
   }
 
   ParameterTensor tensor(String layer, Role role) {

@@ -23,9 +23,12 @@ final class ClipLayer extends Layer {
       now.clip(in.rows(0), out.rows(0), 1, in.size(), low, high);
       return;
     }
-    for (int c = 0; c < in.shape().channels(); c++) {
-      now.clip(in.rows(c), out.rows(c), in.shape().height(), in.runLength(), low, high);
-    }
+    // In tight maps, a channel's last vector would overwrite what another thread has computed.
+    long work = out.isRounded() ? (long) Cores.WORK_PER_VALUE * in.size() : 0;
+    Cores.forEach(
+        in.shape().channels(),
+        work,
+        c -> now.clip(in.rows(c), out.rows(c), in.shape().height(), in.runLength(), low, high));
   }
 
   @Override
@@ -37,19 +40,21 @@ final class ClipLayer extends Layer {
       now.clipGradient(out.values(), 0, by.values(), 0, to.values(), 0, out.size(), low, high);
       return;
     }
-    for (int c = 0; c < out.shape().channels(); c++) {
-      for (int y = 0; y < out.shape().height(); y++) {
-        now.clipGradient(
-            out.values(),
-            out.row(c, y),
-            by.values(),
-            by.row(c, y),
-            to.values(),
-            to.row(c, y),
-            out.runLength(),
-            low,
-            high);
-      }
-    }
+    Cores.forEachChannel(
+        out,
+        c -> {
+          for (int y = 0; y < out.shape().height(); y++) {
+            now.clipGradient(
+                out.values(),
+                out.row(c, y),
+                by.values(),
+                by.row(c, y),
+                to.values(),
+                to.row(c, y),
+                out.runLength(),
+                low,
+                high);
+          }
+        });
   }
 }

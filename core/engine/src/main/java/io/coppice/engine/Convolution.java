@@ -2,22 +2,29 @@ package io.coppice.engine;
 
 import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.kernels.Range;
 import io.coppice.engine.kernels.Sweep;
 import io.coppice.engine.kernels.Taps;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.stream.IntStream;
+import java.util.function.Consumer;
 
 /**
  * Computes with a convolution's weight. With few active weights they are all that is used: by
  * output channel in the forward pass, and by input channel for the input gradient, which is the
- * same computation with input and output exchanged. With many, the gradients come from patches,
- * because there most output gradients are zero.
+ * same computation with input and output exchanged. If the non-zero output gradients are rarer than
+ * the active weights, as before ReLU and max-pooling, the gradients come from patches instead.
  */
 final class Convolution implements WeightComputation {
 
-  /** From this density on, gradients from patches cost no more than those by active weights. */
-  private static final double PATCHES_FROM = 0.2;
+  /** The time of a multiplication in patches, relative to one by an active weight. */
+  private static final double PATCH_COST = 0.8;
+
+  /** Listing an output gradient for the patches takes as long as so many multiplications. */
+  private static final double LISTING_COST = 30;
+
+  /** The density from which patches are faster. Above 1 if they never are. */
+  private final double patchesFrom;
 
   private final WeightedLayer layer;
   private final Window window;
@@ -25,8 +32,7 @@ final class Convolution implements WeightComputation {
   /** The input offsets of an output's weights, pruned or not. Null if only active ones are used. */
   private final int[] denseOffsets;
 
-  /** Null without a stride, where the input is used as it is. */
-  private final Phases phases;
+  private final ConvolutionInput input;
 
   /** Takes the phases of the input gradient. Null without a stride, or if it is not needed. */
   private final Phases phaseGradients;
@@ -63,15 +69,20 @@ final class Convolution implements WeightComputation {
 
   /**
    * @param sparse whether the forward pass uses the active weights only
+   * @param gradientDensity the expected share of the output gradients that are not zero
    */
-  Convolution(WeightedLayer layer, Window window, boolean sparse) {
+  Convolution(WeightedLayer layer, Window window, boolean sparse, double gradientDensity) {
+    this.patchesFrom =
+        window.seesPatches() && gradientDensity < 1
+            ? PATCH_COST * gradientDensity + LISTING_COST / window.weightsAnOutput()
+            : Double.POSITIVE_INFINITY;
 
     this.layer = layer;
     this.window = window;
     FeatureMaps in = layer.in;
     FeatureMaps out = layer.out;
     boolean strided = window.strided();
-    this.phases = strided ? new Phases(in, window.rows(), window.columns()) : null;
+    this.input = new ConvolutionInput(in, window, strided);
     this.phaseGradients =
         strided && layer.inGradient() != null
             ? new Phases(in, window.rows(), window.columns())
@@ -80,17 +91,25 @@ final class Convolution implements WeightComputation {
         new Sweep(
             out.shape().height(),
             out.runLength(),
-            strided ? phases.rowPitch() : in.rowPitch(),
+            input.rowPitch(),
             out.rowPitch(),
             out.planePitch());
-    IntStream weights = IntStream.range(0, window.weightsAnOutput());
-    this.denseOffsets = sparse ? null : weights.map(this::inputOffset).toArray();
+    this.denseOffsets = sparse ? null : input.offsets();
   }
 
   private AllWeightGradients newAllGradients() {
+    if (layer.isNative(1)) {
+      NativeProduct product = NativeWeights.weightGradient(layer, input.unfolded(layer.out));
+      return new AllWeightGradients(
+          window.weights(),
+          target ->
+              product.compute(
+                  MatrixView.of(target, product.rows(), product.columns()).adder(layer.kernels())),
+          weight -> weight);
+    }
     // With few channels, such as those of the first layer, rows of patches would be very short.
     boolean fewChannels = window.columns().size() * window.inputs() < Kernels.SLACK;
-    if (fewChannels || !window.seesPatches()) {
+    if (fewChannels || patchesFrom > 1) {
       Taps allTaps = byOutput(ActiveWeights.indices(null, window.weights()));
       return new AllWeightGradients(
           window.weights(), target -> weightGradients(allTaps, target), weight -> weight);
@@ -103,9 +122,12 @@ final class Convolution implements WeightComputation {
   public void prune(BitSet active) {
     indices = ActiveWeights.indices(active, window.weights());
     taps = byOutput(indices);
-    gradient = new float[indices.length];
+    gradient = layer.isTraining() ? new float[indices.length] : null;
+    transposed = null;
+    transposedIndices = null;
+    inputGradient = null;
     allWeights = null;
-    fromPatches = window.seesPatches() && indices.length >= PATCHES_FROM * window.weights();
+    fromPatches = indices.length >= patchesFrom * window.weights();
     if (layer.inGradient() != null && !fromPatches) {
       transpose();
     }
@@ -131,32 +153,10 @@ final class Convolution implements WeightComputation {
       int w = weights[k];
       starts[window.output(w) + 1]++;
       channels[k] = window.input(w);
-      offsets[k] = inputOffset(w);
+      offsets[k] = input.offset(w);
     }
     Arrays.parallelPrefix(starts, Integer::sum);
     return new Taps(starts, channels, offsets, window.inputs());
-  }
-
-  /** Where a weight sees the first output pixel's input, relative to {@link #inputOrigin}. */
-  private int inputOffset(int weight) {
-    int row = window.row(weight);
-    int column = window.column(weight);
-    int channel = window.input(weight);
-    FeatureMaps in = layer.in;
-    if (phases == null) {
-      return channel * in.planePitch()
-          + (row - window.rows().before()) * in.rowPitch()
-          + (column - window.columns().before()) * in.batch();
-    }
-    return phases.at(channel, row, column);
-  }
-
-  private int inputOrigin() {
-    return phases == null ? layer.in.row(0, 0) : 0;
-  }
-
-  private float[] inputValues() {
-    return phases == null ? layer.in.values() : phases.values();
   }
 
   /**
@@ -184,7 +184,7 @@ final class Convolution implements WeightComputation {
       int q = next[target(w)]++;
       int up = window.row(w) / rowStride;
       int left = window.column(w) / columnStride;
-      if (phases == null) {
+      if (phaseGradients == null) {
         up -= window.rows().before();
         left -= window.columns().before();
       }
@@ -195,7 +195,7 @@ final class Convolution implements WeightComputation {
     transposed = new Taps(starts, channels, offsets, window.outputs());
     FeatureMaps to = layer.inGradient();
     backward =
-        phases == null
+        phaseGradients == null
             ? new Sweep(
                 to.shape().height(), to.runLength(), by.rowPitch(), to.rowPitch(), to.planePitch())
             : new Sweep(
@@ -235,18 +235,36 @@ final class Convolution implements WeightComputation {
 
   @Override
   public void forward(float[] bias) {
-    if (phases != null) {
-      phases.split(layer.in);
-    }
+    input.read();
     Kernels now = layer.kernels();
+    float[] in = input.values();
     float[] out = layer.out.values();
     int origin = layer.out.row(0, 0);
     if (denseOffsets == null) {
-      now.correlate(taps, bias, inputValues(), inputOrigin(), out, origin, forward);
+      split(
+          taps, maps -> now.correlate(taps, bias, in, input.origin(), out, origin, forward, maps));
     } else {
-      now.correlateAll(
-          allWeights(), denseOffsets, bias, inputValues(), inputOrigin(), out, origin, forward);
+      float[] weights = allWeights();
+      Cores.split(
+          window.outputs(),
+          layer.work(weights.length),
+          (from, to) ->
+              now.correlateAll(
+                  weights,
+                  denseOffsets,
+                  bias,
+                  in,
+                  input.origin(),
+                  out,
+                  origin,
+                  forward,
+                  new Range(from, to)));
     }
+  }
+
+  private void split(Taps of, Consumer<Range> maps) {
+    Cores.split(
+        of.maps(), layer.work(of.values().length), (from, to) -> maps.accept(new Range(from, to)));
   }
 
   @Override
@@ -284,25 +302,33 @@ final class Convolution implements WeightComputation {
         new Sweep(
             forward.rows(), forward.runLength(), forward.inPitch(), by.rowPitch(), by.planePitch());
     Kernels now = layer.kernels();
-    now.correlateGradient(
-        of, inputValues(), inputOrigin(), by.values(), by.row(0, 0), sweep, target);
+    split(
+        of,
+        maps ->
+            now.correlateGradient(
+                of,
+                input.values(),
+                input.origin(),
+                by.values(),
+                by.row(0, 0),
+                sweep,
+                maps,
+                target));
   }
 
   private void correlateTransposed() {
     FeatureMaps by = layer.outGradient();
-    float[] values = taps.values();
-    float[] moved = transposed.values();
-    for (int k = 0; k < moved.length; k++) {
-      moved[k] = values[transposedIndices[k]];
-    }
+    ActiveWeights.gather(taps.values(), 0, transposedIndices, transposed.values());
     FeatureMaps to = layer.inGradient();
     Kernels now = layer.kernels();
-    if (phaseGradients == null) {
-      now.correlate(
-          transposed, null, by.values(), by.row(0, 0), to.values(), to.row(0, 0), backward);
-    } else {
-      now.correlate(
-          transposed, null, by.values(), by.row(0, 0), phaseGradients.values(), 0, backward);
+    float[] out = phaseGradients == null ? to.values() : phaseGradients.values();
+    int origin = phaseGradients == null ? to.row(0, 0) : 0;
+    split(
+        transposed,
+        maps ->
+            now.correlate(
+                transposed, null, by.values(), by.row(0, 0), out, origin, backward, maps));
+    if (phaseGradients != null) {
       phaseGradients.join(to);
     }
   }

@@ -8,16 +8,18 @@ import io.coppice.engine.nn.LayerSpec;
  */
 final class ConvolutionLayer extends WeightedLayer {
 
-  private final Window window;
+  /** The expected share of the output gradients that are not zero. */
+  private final double gradientDensity;
 
   ConvolutionLayer(
       ChainBuilder builder,
       LayerSpec.Weighted spec,
       FeatureMaps in,
       FeatureMaps out,
-      Window window) {
-    super(builder, spec, in, out);
-    this.window = window;
+      Window window,
+      double gradientDensity) {
+    super(builder, spec, in, out, window);
+    this.gradientDensity = gradientDensity;
   }
 
   @Override
@@ -26,12 +28,19 @@ final class ConvolutionLayer extends WeightedLayer {
   }
 
   @Override
-  boolean isSparse(boolean preferred) {
-    return window.depthwise() || preferred;
+  boolean isSparse(KernelPolicy policy, double density) {
+    return window.depthwise() || policy.isSparse(density);
+  }
+
+  /** Patches skip the zero gradients before ReLU and max-pooling, which ND4J has to multiply. */
+  @Override
+  boolean isWide() {
+    boolean prefersPatches = isTraining() && gradientDensity < 0.25 && window.outputs() < 128;
+    return shortestSide() >= 32 && !prefersPatches;
   }
 
   @Override
   WeightComputation newComputation(boolean sparse) {
-    return new Convolution(this, window, sparse);
+    return new Convolution(this, window, sparse, gradientDensity);
   }
 }

@@ -5,13 +5,15 @@ import java.lang.management.ThreadMXBean;
 
 /**
  * The processor time of the calling thread. Other processes on the machine do not disturb it much,
- * which they do with wall time.
+ * which they do with wall time. A loop on several {@link Cores} counts as the mean of their times.
  */
 public final class CpuClock {
 
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
   private static final boolean COUNTED =
       THREADS.isCurrentThreadCpuTimeSupported() && THREADS.isThreadCpuTimeEnabled();
+
+  private static final ThreadLocal<Long> ADJUSTMENT = ThreadLocal.withInitial(() -> 0L);
 
   private CpuClock() {}
 
@@ -20,6 +22,11 @@ public final class CpuClock {
    * time.
    */
   public static long nanos() {
-    return COUNTED ? THREADS.getCurrentThreadCpuTime() : System.nanoTime();
+    return COUNTED ? THREADS.getCurrentThreadCpuTime() + ADJUSTMENT.get() : System.nanoTime();
+  }
+
+  /** Moves the calling thread's clock forward or back. */
+  static void adjust(long nanos) {
+    ADJUSTMENT.set(ADJUSTMENT.get() + nanos);
   }
 }

@@ -4,7 +4,6 @@ import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.kernels.Rows;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.stream.IntStream;
 
 /**
@@ -13,7 +12,7 @@ import java.util.stream.IntStream;
  * <p>A step of SGD adds each sample's input, times its output gradient, to the weights. The
  * gradient itself, which is as large as the weights, is never written.
  */
-final class DenseLinear implements WeightComputation {
+final class DenseLinear extends DenseWeights {
 
   /** Rows that the backward pass takes at a time, so that it reads them from memory only once. */
   private static final int BLOCK = 32;
@@ -21,37 +20,16 @@ final class DenseLinear implements WeightComputation {
   /** Columns of such a block, so that inputs and their gradients stay in the caches, too. */
   private static final int WIDTH = 512;
 
-  /** Servers use ND4J, for networks that only infer. Partners lack it, or turn it off. */
-  private static final boolean HAS_ND4J =
-      !Boolean.getBoolean("coppice.without-nd4j")
-          && DenseLinear.class.getResource("/org/nd4j/linalg/factory/Nd4j.class") != null;
+  /** From this size on, a single sample's sums may have another order than those of a batch. */
+  private static final int LARGE_WEIGHTS = 1 << 20;
 
-  /** Loading ND4J takes seconds and over 100 MB, which smaller layers never earn back. */
-  private static final int MIN_NATIVE_WEIGHTS = 1 << 20;
-
-  private final WeightedLayer layer;
-  private final int rows;
-  private final int columns;
   private final int batch;
-
-  /** A row of weights, with slack. */
-  private final int pitch;
-
-  private final float[] weights;
-
-  /** 1 for an active weight, 0 for a pruned one. Null if all are active. */
-  private float[] factors;
 
   /** The squared gradients of all weights, summed over steps. Null if there were none. */
   private float[] squares;
 
   /** Multiples of the batch. */
   private final int[] columnStarts;
-
-  /** For the step of a row of weights, and for the input gradient of a sample. */
-  private final Gradients byRow;
-
-  private final Gradients bySample;
 
   /** The outputs as {@code [row][sample]}, with slack. */
   private final float[] y;
@@ -64,94 +42,39 @@ final class DenseLinear implements WeightComputation {
   /** Null in a network that only infers. */
   private final LinearGradients allGradients;
 
-  /** Null unless ND4J computes the forward pass. */
-  private final NativeProduct product;
-
   DenseLinear(WeightedLayer layer, LinearGradients allGradients) {
-
-    this.layer = layer;
+    super(layer, layer.window.inputs(), Kernels.withSlack(layer.window.inputs()));
     this.allGradients = allGradients;
-    this.rows = layer.out.shape().channels();
-    this.columns = layer.in.shape().channels();
     this.batch = layer.in.batch();
-    this.pitch = Kernels.withSlack(columns);
-    this.weights = new float[Math.multiplyExact(rows, pitch)];
     this.columnStarts = IntStream.range(0, columns).map(column -> column * batch).toArray();
-    this.byRow = new Gradients();
-    this.bySample = new Gradients();
     this.y = new float[rows * Kernels.withSlack(batch)];
     this.x = allGradients == null ? null : new float[batch * pitch];
     this.xGradient = layer.inGradient() == null ? null : new float[batch * pitch];
-    boolean isNative = allGradients == null && HAS_ND4J && weights.length >= MIN_NATIVE_WEIGHTS;
-    this.product = isNative ? new NativeProduct(rows, pitch, batch) : null;
-  }
-
-  @Override
-  public void prune(BitSet active) {
-    factors = null;
-    if (active != null && active.cardinality() < rows * columns) {
-      factors = new float[weights.length];
-      active.stream().forEach(i -> factors[i / columns * pitch + i % columns] = 1);
-    }
-  }
-
-  @Override
-  public void load(float[] parameters, int offset) {
-    for (int row = 0; row < rows; row++) {
-      System.arraycopy(parameters, offset + row * columns, weights, row * pitch, columns);
-    }
-    for (int i = 0; factors != null && i < weights.length; i++) {
-      // Not a product: a pruned parameter may be anything, even NaN.
-      weights[i] = factors[i] == 0 ? 0 : weights[i];
-    }
-    if (product != null) {
-      product.load(weights);
-    }
-  }
-
-  @Override
-  public void store(float[] parameters, int offset) {
-    for (int row = 0; row < rows; row++) {
-      if (factors == null) {
-        System.arraycopy(weights, row * pitch, parameters, offset + row * columns, columns);
-        continue;
-      }
-      for (int column = 0; column < columns; column++) {
-        if (factors[row * pitch + column] != 0) {
-          parameters[offset + row * columns + column] = weights[row * pitch + column];
-        }
-      }
-    }
-  }
-
-  @Override
-  public int delta(float[] model, int offset, float[] active, int at) {
-    int next = at;
-    for (int row = 0; row < rows; row++) {
-      // No branch: which weights are active cannot be predicted.
-      for (int column = 0; column < columns && next < active.length; column++) {
-        active[next] = weights[row * pitch + column] - model[offset + row * columns + column];
-        next += factors == null ? 1 : (int) factors[row * pitch + column];
-      }
-    }
-    return next;
   }
 
   @Override
   public void forward(float[] bias) {
+    Cores.split(rows, layer.work(weights.length), (from, to) -> forward(bias, from, to));
+  }
+
+  private void forward(float[] bias, int from, int to) {
+    Kernels now = layer.kernels();
     float[] in = layer.in.values();
-    Rows sums = new Rows(y, 0, product == null ? Kernels.withSlack(batch) : batch);
-    if (product == null) {
-      Arrays.fill(y, 0f);
-      Rows all = new Rows(weights, 0, pitch);
-      layer.kernels().addProduct(all, rows, columnStarts, columns, in, 0, sums, batch);
-    } else {
-      product.compute(in, columns * batch, y);
-    }
     float[] out = layer.out.values();
-    for (int row = 0; row < rows; row++) {
+    if (batch == 1 && weights.length >= LARGE_WEIGHTS) {
+      for (int row = from; row < to; row++) {
+        out[row] = now.centredDot(weights, row * pitch, 0, in, 0, 0, columns) + bias[row];
+      }
+      return;
+    }
+    int yPitch = Kernels.withSlack(batch);
+    Arrays.fill(y, from * yPitch, to * yPitch, 0f);
+    Rows factors = new Rows(weights, from * pitch, pitch);
+    Rows sums = new Rows(y, from * yPitch, yPitch);
+    now.addProduct(factors, to - from, columnStarts, columns, in, 0, sums, batch);
+    for (int row = from; row < to; row++) {
       for (int n = 0; n < batch; n++) {
-        out[row * batch + n] = y[row * sums.pitch() + n] + bias[row];
+        out[row * batch + n] = y[row * yPitch + n] + bias[row];
       }
     }
   }
@@ -167,36 +90,42 @@ final class DenseLinear implements WeightComputation {
       }
       allGradients.addTo(new GradientTarget(squares, true, 1), 0);
     }
-    int samples = layer.in.samples();
+
     layer.in.exportSamples(x, pitch);
     for (int i = 0; i < x.length; i++) {
       x[i] *= -step.learningRate();
     }
-    float[] gradients = layer.outGradient().values();
-    for (int row = 0; row < rows; row += BLOCK) {
-      int count = Math.min(BLOCK, rows - row);
-      bySample.list(gradients, row * batch, samples, 1, count, batch);
-      byRow.list(gradients, row * batch, count, batch, samples, 1);
-      for (int column = 0; column < columns; column += WIDTH) {
-        int length = Math.min(WIDTH, columns - column);
-        int block = row * pitch + column;
-        if (xGradient != null) {
-          bySample.addRuns(weights, block, xGradient, column, length);
-        }
-        byRow.addRuns(x, column, weights, block, length);
-      }
-      mask(row * pitch, (row + count) * pitch);
-    }
+    Cores.split(
+        Math.ceilDiv(columns, WIDTH),
+        2 * layer.work(weights.length),
+        (from, to) -> stepColumns(from * WIDTH, Math.min(to * WIDTH, columns)));
     if (xGradient != null) {
       layer.inGradient().importSamples(xGradient, pitch);
       Arrays.fill(xGradient, 0f);
     }
   }
 
-  /** Sets pruned weights back to zero after a step has moved them. */
-  private void mask(int from, int to) {
-    for (int i = from; factors != null && i < to; i++) {
-      weights[i] *= factors[i];
+  /** Computes the gradients of some inputs, and moves their weights. */
+  private void stepColumns(int from, int to) {
+    int samples = layer.in.samples();
+    float[] gradients = layer.outGradient().values();
+    Gradients bySample = new Gradients();
+    Gradients byRow = new Gradients();
+    for (int row = 0; row < rows; row += BLOCK) {
+      int count = Math.min(BLOCK, rows - row);
+      bySample.list(gradients, row * batch, samples, 1, count, batch);
+      byRow.list(gradients, row * batch, count, batch, samples, 1);
+      for (int column = from; column < to; column += WIDTH) {
+        int length = Math.min(WIDTH, to - column);
+        int block = row * pitch + column;
+        if (xGradient != null) {
+          bySample.addRuns(weights, block, xGradient, column, length);
+        }
+        byRow.addRuns(x, column, weights, block, length);
+      }
+      for (int i = row; i < row + count; i++) {
+        zeroPruned(i * pitch + from, to - from);
+      }
     }
   }
 
@@ -246,12 +175,5 @@ final class DenseLinear implements WeightComputation {
       target.add(offset, squares);
     }
     allGradients.addTo(target, offset);
-  }
-
-  @Override
-  public void close() {
-    if (product != null) {
-      product.close();
-    }
   }
 }

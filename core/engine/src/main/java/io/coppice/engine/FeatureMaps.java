@@ -208,23 +208,35 @@ record FeatureMaps(
    */
   void copyChannels(FeatureMaps source, int from, int to, int channels) {
     int run = runLength();
-    for (int c = 0; c < channels; c++) {
-      for (int y = 0; y < shape.height(); y++) {
-        System.arraycopy(source.values, source.row(from + c, y), values, row(to + c, y), run);
-      }
-    }
+    Cores.forEach(
+        channels,
+        (long) Cores.WORK_PER_VALUE * channels * shape.height() * run,
+        c -> {
+          for (int y = 0; y < shape.height(); y++) {
+            System.arraycopy(source.values, source.row(from + c, y), values, row(to + c, y), run);
+          }
+        });
   }
 
   /** Adds maps of the same shape in any form. */
   void add(FeatureMaps summand) {
-    for (int c = 0; c < shape.channels(); c++) {
-      for (int y = 0; y < shape.height(); y++) {
-        int p = summand.row(c, y);
-        int q = row(c, y);
-        for (int i = 0; i < runLength(); i++) {
-          values[q + i] += summand.values[p + i];
-        }
-      }
+    Cores.forEachChannel(
+        this,
+        c -> {
+          for (int y = 0; y < shape.height(); y++) {
+            int p = summand.row(c, y);
+            int q = row(c, y);
+            for (int i = 0; i < runLength(); i++) {
+              values[q + i] += summand.values[p + i];
+            }
+          }
+        });
+  }
+
+  /** Sets all values of a map, but not its margin. */
+  void fill(int channel, float value) {
+    for (int y = 0; y < shape.height(); y++) {
+      Arrays.fill(values, row(channel, y), row(channel, y) + runLength(), value);
     }
   }
 

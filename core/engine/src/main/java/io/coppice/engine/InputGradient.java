@@ -43,9 +43,9 @@ final class InputGradient {
     this.weights =
         new float[Math.multiplyExact(window.outputs() * window.rows().size(), kernelPitch)];
     this.rowPitch = window.columns().padded(layer.in.shape().width()) * inputs;
-    this.samplePitch = window.rows().padded(layer.in.shape().height()) * rowPitch;
-    this.sums =
-        new float[Math.multiplyExact(layer.in.samples(), samplePitch) + Kernels.withSlack(1)];
+    // Threads compute different samples, so each sample needs its own slack.
+    this.samplePitch = window.rows().padded(layer.in.shape().height()) * rowPitch + Kernels.SLACK;
+    this.sums = new float[Math.multiplyExact(layer.in.samples(), samplePitch)];
     this.counts = new int[layer.out.shape().width() * layer.in.samples()];
     this.starts = new int[counts.length * window.outputs()];
     this.gradients = new float[starts.length];
@@ -57,19 +57,26 @@ final class InputGradient {
    * @param values {@code [output][input][row][column]}
    */
   void compute(float[] values) {
-    layOut(values);
-    Arrays.fill(sums, 0f);
-    for (int y = 0; y < layer.out.shape().height(); y++) {
-      collect(y);
-      add(y);
-    }
+    Cores.split(
+        window.outputs(),
+        (long) Cores.WORK_PER_VALUE * weights.length,
+        (from, to) -> layOut(values, from, to));
+    Cores.split(layer.in.samples(), layer.work(window.weights()), this::computeSamples);
     export();
   }
 
-  private void layOut(float[] values) {
+  private void computeSamples(int first, int end) {
+    Arrays.fill(sums, first * samplePitch, end * samplePitch, 0f);
+    for (int y = 0; y < layer.out.shape().height(); y++) {
+      collect(y, first, end);
+      add(y, first, end);
+    }
+  }
+
+  private void layOut(float[] values, int first, int end) {
     int inputs = window.inputs();
-    int next = 0;
-    for (int output = 0; output < window.outputs(); output++) {
+    int next = first * window.weightsAnOutput();
+    for (int output = first; output < end; output++) {
       for (int input = 0; input < inputs; input++) {
         for (int row = 0; row < window.rows().size(); row++) {
           int to = (output * window.rows().size() + row) * kernelPitch + input;
@@ -81,18 +88,18 @@ final class InputGradient {
     }
   }
 
-  /** Lists the non-zero gradients of a row, pixel by pixel and sample by sample. */
-  private void collect(int y) {
+  /** Lists the non-zero gradients of a row, sample by sample and pixel by pixel. */
+  private void collect(int y, int first, int end) {
     FeatureMaps by = layer.outGradient();
-    int samples = layer.in.samples();
+    int width = layer.out.shape().width();
     int outputs = window.outputs();
-    Arrays.fill(counts, 0);
+    Arrays.fill(counts, first * width, end * width, 0);
     for (int output = 0; output < outputs; output++) {
       int row = by.row(output, y);
-      for (int x = 0; x < by.shape().width(); x++) {
-        for (int n = 0; n < samples; n++) {
+      for (int x = 0; x < width; x++) {
+        for (int n = first; n < end; n++) {
           float gradient = by.values()[row + x * by.batch() + n];
-          int pixel = x * samples + n;
+          int pixel = n * width + x;
           int at = pixel * outputs + counts[pixel];
           starts[at] = output * window.rows().size() * kernelPitch;
           gradients[at] = gradient;
@@ -102,16 +109,16 @@ final class InputGradient {
     }
   }
 
-  private void add(int y) {
+  private void add(int y, int first, int end) {
     Kernels now = layer.kernels();
-    int samples = layer.in.samples();
+    int width = layer.out.shape().width();
     int patchPitch = window.columns().stride() * window.inputs();
-    for (int pixel = 0; pixel < counts.length; pixel++) {
+    for (int pixel = first * width; pixel < end * width; pixel++) {
       int from = pixel * window.outputs();
       int patch =
-          pixel % samples * samplePitch
+          pixel / width * samplePitch
               + y * window.rows().stride() * rowPitch
-              + pixel / samples * patchPitch;
+              + pixel % width * patchPitch;
       for (int row = 0; row < window.rows().size() && counts[pixel] > 0; row++) {
         now.addRuns(
             starts,

@@ -1,17 +1,25 @@
 package io.coppice.engine;
 
-/**
- * Which layers are computed sparsely, with their active weights only: those up to a density. All
- * others are dense, with zeros for the pruned weights.
- *
- * @param crossover that density. Below 0: no layer is sparse; from 1 on: all are
- */
-public record KernelPolicy(double crossover) {
+import io.coppice.engine.nn.LayerStack;
 
-  /**
-   * Where sparse and dense are about equally fast in the larger layers (docs/architecture.md). The
-   * same on all machines, so that a seed always gives the same model.
-   */
+/**
+ * Chooses how each layer is computed: with its active weights only, or with all, by Coppice's
+ * kernels or by ND4J. The choice never depends on measured times, so a seed gives the same model.
+ *
+ * @param crossover the density up to which the sparse kernels beat our dense ones. Below 0: no
+ *     layer is sparse; from 1 on: all are
+ * @param nd4j which layers may use ND4J
+ */
+public record KernelPolicy(double crossover, Nd4jUse nd4j) {
+
+  /** Which layers may use ND4J. Depthwise convolutions never do. */
+  public enum Nd4jUse {
+    NONE,
+    WHERE_FASTER,
+    ALL
+  }
+
+  /** The fastest of Coppice's own kernels for each layer. */
   public static final KernelPolicy DEFAULT = new KernelPolicy(0.45);
 
   /** Every layer with all its weights. */
@@ -20,7 +28,60 @@ public record KernelPolicy(double crossover) {
   /** Every layer with its active weights, whatever its density. */
   public static final KernelPolicy SPARSE = new KernelPolicy(1);
 
+  /** The density up to which the sparse kernels beat ND4J in large layers. */
+  private static final double ND4J_CROSSOVER = 0.2;
+
+  // Loading ND4J takes a second or two and 100 MB, which smaller networks never earn back.
+  private static final int LARGE_PARAMETERS = 1_000_000;
+  private static final long LARGE_MULTIPLICATIONS = 30_000_000;
+
+  /** Creates a policy without ND4J. */
+  public KernelPolicy(double crossover) {
+    this(crossover, Nd4jUse.NONE);
+  }
+
+  /**
+   * Returns the fastest policy for a network. It allows ND4J from a million parameters, or 30
+   * million multiplications per sample.
+   */
+  public static KernelPolicy of(LayerStack network) {
+    boolean isLarge =
+        network.layout().size() >= LARGE_PARAMETERS
+            || network.multiplications() >= LARGE_MULTIPLICATIONS;
+    return isLarge ? new KernelPolicy(DEFAULT.crossover, Nd4jUse.WHERE_FASTER) : DEFAULT;
+  }
+
+  /**
+   * The density up to which large convolutions are sparse, so that each pruned weight saves time.
+   * It is lower if ND4J may compute them. Does not load ND4J.
+   */
+  public double sparseUpTo() {
+    return nd4j == Nd4jUse.WHERE_FASTER && Nd4jSupport.isOffered() ? ND4J_CROSSOVER : crossover;
+  }
+
   boolean isSparse(double density) {
     return density <= crossover;
+  }
+
+  /**
+   * Like {@link #isSparse(double)}, for a layer whose crossover is only a share of the usual one.
+   */
+  boolean isSparse(double density, double share) {
+    return crossover >= 1 || density <= share * crossover;
+  }
+
+  /**
+   * Whether ND4J computes a layer. The first layer that would gain loads it.
+   *
+   * @param isWide whether its matrices are large enough to gain
+   */
+  boolean isNative(Window window, boolean isWide, double density) {
+    boolean isWanted =
+        switch (nd4j) {
+          case NONE -> false;
+          case WHERE_FASTER -> isWide && density > ND4J_CROSSOVER;
+          case ALL -> !isSparse(density);
+        };
+    return isWanted && !window.depthwise() && Nd4jSupport.isUsable();
   }
 }

@@ -5,7 +5,7 @@ import io.coppice.engine.kernels.GradientTarget;
 import java.util.Optional;
 
 /** A layer of a {@link Network}, bound to the feature maps that it reads and writes. */
-abstract class Layer implements AutoCloseable {
+abstract class Layer {
 
   final FeatureMaps in;
   final FeatureMaps out;
@@ -81,7 +81,4 @@ abstract class Layer implements AutoCloseable {
   Optional<Network.LayerChoice> choice(Mask mask) {
     return Optional.empty();
   }
-
-  @Override
-  public void close() {}
 }

@@ -79,21 +79,27 @@ final class LinearGradients {
     for (int row = 0; row < rows; row++) {
       ends[row] = collect(row, row * all, places, gradients);
     }
-    float[] block = new float[all * WIDTH];
-    float[] sums = new float[WIDTH];
-    for (int column = 0; column < columns; column += WIDTH) {
-      int length = Math.min(WIDTH, columns - column);
-      pack(column, length, block);
-      for (int row = 0; row < rows; row++) {
-        if (ends[row] > row * all) {
-          Arrays.fill(sums, 0f);
-          layer
-              .kernels()
-              .addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
-          target.add(offset + row * columns + column, sums, length);
-        }
-      }
-    }
+
+    Cores.split(
+        Math.ceilDiv(columns, WIDTH),
+        (long) rows * columns * all,
+        (from, to) -> {
+          float[] block = new float[all * WIDTH];
+          float[] sums = new float[WIDTH];
+          for (int column = from * WIDTH; column < to * WIDTH; column += WIDTH) {
+            int length = Math.min(WIDTH, columns - column);
+            pack(column, length, block);
+            for (int row = 0; row < rows; row++) {
+              if (ends[row] > row * all) {
+                Arrays.fill(sums, 0f);
+                layer
+                    .kernels()
+                    .addRuns(places, gradients, row * all, ends[row], block, 0, sums, 0, WIDTH);
+                target.add(offset + row * columns + column, sums, length);
+              }
+            }
+          }
+        });
     forget();
   }
 

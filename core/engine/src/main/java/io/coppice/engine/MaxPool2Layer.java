@@ -21,19 +21,21 @@ final class MaxPool2Layer extends Layer {
   @Override
   void forward(boolean training) {
     Kernels now = kernels.get();
-    for (int c = 0; c < out.shape().channels(); c++) {
-      for (int y = 0; y < out.shape().height(); y++) {
-        now.maxPool2(
-            in.values(),
-            in.row(c, 2 * y),
-            in.row(c, 2 * y + 1),
-            out.values(),
-            out.row(c, y),
-            out.shape().width(),
-            out.batch(),
-            rectified);
-      }
-    }
+    Cores.forEachChannel(
+        in,
+        c -> {
+          for (int y = 0; y < out.shape().height(); y++) {
+            now.maxPool2(
+                in.values(),
+                in.row(c, 2 * y),
+                in.row(c, 2 * y + 1),
+                out.values(),
+                out.row(c, y),
+                out.shape().width(),
+                out.batch(),
+                rectified);
+          }
+        });
   }
 
   /** Rows and columns that fill no square keep the gradient zero. */
@@ -42,23 +44,25 @@ final class MaxPool2Layer extends Layer {
     Kernels now = kernels.get();
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
-    for (int c = 0; c < out.shape().channels(); c++) {
-      for (int y = 0; y < out.shape().height(); y++) {
-        now.maxPool2Gradient(
-            in.values(),
-            in.row(c, 2 * y),
-            in.row(c, 2 * y + 1),
-            out.values(),
-            out.row(c, y),
-            by.values(),
-            by.row(c, y),
-            to.values(),
-            to.row(c, 2 * y),
-            to.row(c, 2 * y + 1),
-            out.shape().width(),
-            out.batch(),
-            rectified);
-      }
-    }
+    Cores.forEachChannel(
+        in,
+        c -> {
+          for (int y = 0; y < out.shape().height(); y++) {
+            now.maxPool2Gradient(
+                in.values(),
+                in.row(c, 2 * y),
+                in.row(c, 2 * y + 1),
+                out.values(),
+                out.row(c, y),
+                by.values(),
+                by.row(c, y),
+                to.values(),
+                to.row(c, 2 * y),
+                to.row(c, 2 * y + 1),
+                out.shape().width(),
+                out.batch(),
+                rectified);
+          }
+        });
   }
 }

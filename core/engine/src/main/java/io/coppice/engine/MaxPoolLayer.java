@@ -1,7 +1,6 @@
 package io.coppice.engine;
 
 import io.coppice.engine.nn.LayerSpec;
-import java.util.Arrays;
 
 /** Max-pooling over any windows. They may overlap and reach into the padding. */
 final class MaxPoolLayer extends Layer {
@@ -20,18 +19,21 @@ final class MaxPoolLayer extends Layer {
   @Override
   void forward(boolean training) {
     int batch = out.batch();
-    int next = 0;
-    for (int c = 0; c < out.shape().channels(); c++) {
-      for (int y = 0; y < out.shape().height(); y++) {
-        for (int x = 0; x < out.shape().width(); x++, next += batch) {
-          pool(c, y, x, next);
-          int q = out.row(c, y) + x * batch;
-          for (int n = 0; n < batch; n++) {
-            out.values()[q + n] = in.values()[winners[next + n]];
+
+    Cores.forEachChannel(
+        in,
+        c -> {
+          int next = c * out.shape().positions() * batch;
+          for (int y = 0; y < out.shape().height(); y++) {
+            for (int x = 0; x < out.shape().width(); x++, next += batch) {
+              pool(c, y, x, next);
+              int q = out.row(c, y) + x * batch;
+              for (int n = 0; n < batch; n++) {
+                out.values()[q + n] = in.values()[winners[next + n]];
+              }
+            }
           }
-        }
-      }
-    }
+        });
   }
 
   /** The first of a window's largest values, for every sample. */
@@ -61,21 +63,26 @@ final class MaxPoolLayer extends Layer {
   void backward(TrainingStep step) {
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
-    Arrays.fill(to.values(), 0f);
+
     int batch = by.batch();
-    int next = 0;
-    for (int c = 0; c < by.shape().channels(); c++) {
-      // Input and gradient may have different margins, so the place is computed from the distance.
-      for (int y = 0; y < by.shape().height(); y++) {
-        for (int x = 0; x < by.shape().width(); x++) {
-          int g = by.row(c, y) + x * batch;
-          for (int n = 0; n < batch; n++) {
-            int distance = winners[next++] - in.row(c, 0);
-            int row = distance / in.rowPitch();
-            to.values()[to.row(c, row) + distance % in.rowPitch()] += by.values()[g + n];
+
+    Cores.forEachChannel(
+        in,
+        c -> {
+          int next = c * out.shape().positions() * batch;
+          to.fill(c, 0);
+          // Input and gradient may have different margins, so the place is computed from the
+          // distance.
+          for (int y = 0; y < by.shape().height(); y++) {
+            for (int x = 0; x < by.shape().width(); x++) {
+              int g = by.row(c, y) + x * batch;
+              for (int n = 0; n < batch; n++) {
+                int distance = winners[next++] - in.row(c, 0);
+                int row = distance / in.rowPitch();
+                to.values()[to.row(c, row) + distance % in.rowPitch()] += by.values()[g + n];
+              }
+            }
           }
-        }
-      }
-    }
+        });
   }
 }

@@ -12,13 +12,11 @@ import java.util.function.Supplier;
 
 /**
  * A network for one batch size. Sparse layers are computed with their active weights only, dense
- * ones with all ({@link KernelPolicy}). A network that only infers gives its dense linear layers to
- * ND4J, if that is installed.
+ * ones with all ({@link KernelPolicy}). Large layers use several {@link Cores}.
  *
- * <p>Not thread-safe, but networks do not affect each other. {@link #close} frees memory outside
- * the heap.
+ * <p>Not thread-safe, but networks do not affect each other's results.
  */
-public final class Network implements AutoCloseable {
+public final class Network {
 
   /**
    * How a layer is computed.
@@ -205,10 +203,5 @@ public final class Network implements AutoCloseable {
   public void addGradients(GradientTarget target) {
     requireTraining();
     leaves.forEach(layer -> layer.addGradients(target));
-  }
-
-  @Override
-  public void close() {
-    leaves.forEach(Layer::close);
   }
 }

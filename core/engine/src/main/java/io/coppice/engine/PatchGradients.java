@@ -1,6 +1,9 @@
 package io.coppice.engine;
 
 import io.coppice.engine.kernels.Kernels;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
  * The gradient of all weights of a convolution from patches of its input.
@@ -36,11 +39,8 @@ final class PatchGradients {
   /** A row of a patch, with slack. */
   private final int gradientPitch;
 
-  /** The non-zero gradients of a block of output channels, by group of samples and channel. */
-  private final int[] starts;
-
-  private final float[] values;
-  private final int[] counts;
+  /** One for each thread that has computed at the same time. */
+  private final Queue<Block> idle = new ConcurrentLinkedQueue<>();
 
   PatchGradients(WeightedLayer layer, Window window) {
 
@@ -55,9 +55,6 @@ final class PatchGradients {
     this.samplesAGroup = Math.clamp(PIXELS_A_GROUP / pixels, 1, in.samples());
     this.groups = Math.ceilDiv(in.samples(), samplesAGroup);
     this.listSize = samplesAGroup * pixels;
-    this.starts = new int[groups * OUTPUTS_A_BLOCK * listSize];
-    this.values = new float[starts.length];
-    this.counts = new int[groups * OUTPUTS_A_BLOCK];
   }
 
   /** Number of gradients, with slack after every kernel row. */
@@ -74,28 +71,26 @@ final class PatchGradients {
    * column][channel]}. The caller clears it first.
    */
   void compute(float[] target) {
-    layOut();
-    for (int from = 0; from < window.outputs(); from += OUTPUTS_A_BLOCK) {
-      int block = Math.min(OUTPUTS_A_BLOCK, window.outputs() - from);
-      for (int i = 0; i < block; i++) {
-        collect(from + i, i);
-      }
-      for (int group = 0; group < groups; group++) {
-        for (int i = 0; i < block; i++) {
-          accumulate(group * OUTPUTS_A_BLOCK + i, from + i, target);
-        }
-      }
-    }
+    Cores.split(
+        layer.in.shape().height(), (long) Cores.WORK_PER_VALUE * patches.length, this::layOut);
+    Cores.forEach(
+        Math.ceilDiv(window.outputs(), OUTPUTS_A_BLOCK),
+        layer.work(window.weights()),
+        number -> {
+          Block block = Objects.requireNonNullElseGet(idle.poll(), Block::new);
+          block.compute(number * OUTPUTS_A_BLOCK, target);
+          idle.add(block);
+        });
   }
 
-  private void layOut() {
+  private void layOut(int fromRow, int toRow) {
     FeatureMaps in = layer.in;
     int channels = channels();
     int batch = in.batch();
     int top = window.rows().before();
     int left = window.columns().before();
     for (int c = 0; c < channels; c++) {
-      for (int y = 0; y < in.shape().height(); y++) {
+      for (int y = fromRow; y < toRow; y++) {
         int p = in.row(c, y);
         int q = (y + top) * rowPitch + left * channels + c;
         for (int n = 0; n < in.samples(); n++) {
@@ -107,55 +102,74 @@ final class PatchGradients {
     }
   }
 
-  /** Lists where an output channel has a gradient, for every group of samples. */
-  private void collect(int output, int inBlock) {
-    for (int group = 0; group < groups; group++) {
-      int list = group * OUTPUTS_A_BLOCK + inBlock;
-      int start = list * listSize;
-      int end = start;
-      int behind = Math.min((group + 1) * samplesAGroup, layer.in.samples());
-      for (int n = group * samplesAGroup; n < behind; n++) {
-        end = collect(output, n, end);
-      }
-      counts[list] = end - start;
-    }
-  }
+  /** The non-zero gradients of a block of output channels, by group of samples and channel. */
+  private final class Block {
+    private final int[] starts = new int[groups * OUTPUTS_A_BLOCK * listSize];
+    private final float[] values = new float[starts.length];
+    private final int[] counts = new int[groups * OUTPUTS_A_BLOCK];
 
-  /** Appends one sample to a list, and returns the list's new end. */
-  private int collect(int output, int sample, int end) {
-    FeatureMaps by = layer.outGradient();
-    int batch = by.batch();
-    int step = window.columns().stride() * channels();
-    float[] from = by.values();
-    int next = end;
-    for (int y = 0; y < by.shape().height(); y++) {
-      int p = by.row(output, y) + sample;
-      int patch = sample * samplePitch + y * window.rows().stride() * rowPitch;
-      for (int x = 0; x < by.shape().width(); x++) {
-        float g = from[p + x * batch];
-        starts[next] = patch + x * step;
-        values[next] = g;
-        next += NonZero.flag(g);
+    void compute(int first, float[] target) {
+      int outputs = Math.min(OUTPUTS_A_BLOCK, window.outputs() - first);
+      for (int i = 0; i < outputs; i++) {
+        collect(first + i, i);
+      }
+      for (int group = 0; group < groups; group++) {
+        for (int i = 0; i < outputs; i++) {
+          accumulate(group * OUTPUTS_A_BLOCK + i, first + i, target);
+        }
       }
     }
-    return next;
-  }
 
-  private void accumulate(int list, int output, float[] target) {
-    Kernels now = layer.kernels();
-    int from = list * listSize;
-    int origin = output * window.rows().size() * gradientPitch;
-    for (int row = 0; row < window.rows().size(); row++) {
-      now.addRuns(
-          starts,
-          values,
-          from,
-          from + counts[list],
-          patches,
-          row * rowPitch,
-          target,
-          origin + row * gradientPitch,
-          window.columns().size() * channels());
+    /** Lists where an output channel has a gradient, for every group of samples. */
+    private void collect(int output, int inBlock) {
+      for (int group = 0; group < groups; group++) {
+        int list = group * OUTPUTS_A_BLOCK + inBlock;
+        int start = list * listSize;
+        int end = start;
+        int behind = Math.min((group + 1) * samplesAGroup, layer.in.samples());
+        for (int n = group * samplesAGroup; n < behind; n++) {
+          end = collect(output, n, end);
+        }
+        counts[list] = end - start;
+      }
+    }
+
+    /** Appends one sample to a list, and returns the list's new end. */
+    private int collect(int output, int sample, int end) {
+      FeatureMaps by = layer.outGradient();
+      int batch = by.batch();
+      int step = window.columns().stride() * channels();
+      float[] from = by.values();
+      int next = end;
+      for (int y = 0; y < by.shape().height(); y++) {
+        int p = by.row(output, y) + sample;
+        int patch = sample * samplePitch + y * window.rows().stride() * rowPitch;
+        for (int x = 0; x < by.shape().width(); x++) {
+          float g = from[p + x * batch];
+          starts[next] = patch + x * step;
+          values[next] = g;
+          next += NonZero.flag(g);
+        }
+      }
+      return next;
+    }
+
+    private void accumulate(int list, int output, float[] target) {
+      Kernels now = layer.kernels();
+      int from = list * listSize;
+      int origin = output * window.rows().size() * gradientPitch;
+      for (int row = 0; row < window.rows().size(); row++) {
+        now.addRuns(
+            starts,
+            values,
+            from,
+            from + counts[list],
+            patches,
+            row * rowPitch,
+            target,
+            origin + row * gradientPitch,
+            window.columns().size() * channels());
+      }
     }
   }
 

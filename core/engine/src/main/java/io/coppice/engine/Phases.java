@@ -69,23 +69,29 @@ final class Phases {
   private void move(FeatureMaps maps, boolean split) {
     int width = maps.shape().width();
     int step = columnStride * batch;
-    for (int c = 0; c < maps.shape().channels(); c++) {
-      for (int y = 0; y < maps.shape().height(); y++) {
-        for (int x = 0; x < columnStride; x++) {
-          int pixels = Math.ceilDiv(width - x, columnStride);
-          int whole = maps.row(c, y) + x * batch;
-          int part = at(c, y + top, x + left);
-          if (split) {
-            copy(maps.values(), whole, step, values, part, batch, pixels);
-          } else {
-            copy(values, part, batch, maps.values(), whole, step, pixels);
+    Cores.forEachChannel(
+        maps,
+        c -> {
+          for (int y = 0; y < maps.shape().height(); y++) {
+            for (int x = 0; x < columnStride; x++) {
+              int pixels = Math.ceilDiv(width - x, columnStride);
+              int whole = maps.row(c, y) + x * batch;
+              int part = at(c, y + top, x + left);
+              if (split) {
+                copy(maps.values(), whole, step, values, part, batch, pixels);
+              } else {
+                copy(values, part, batch, maps.values(), whole, step, pixels);
+              }
+            }
           }
-        }
-      }
-    }
+        });
   }
 
   private void copy(float[] from, int p, int fromStep, float[] to, int q, int toStep, int pixels) {
+    if (columnStride == 1) {
+      System.arraycopy(from, p, to, q, pixels * batch);
+      return;
+    }
     for (int x = 0; x < pixels; x++, p += fromStep, q += toStep) {
       if (batch == 1) {
         to[q] = from[p];

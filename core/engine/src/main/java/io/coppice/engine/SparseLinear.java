@@ -2,6 +2,7 @@ package io.coppice.engine;
 
 import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.kernels.Kernels;
+import io.coppice.engine.kernels.Range;
 import io.coppice.engine.kernels.SparseMatrix;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -62,7 +63,17 @@ final class SparseLinear implements WeightComputation {
   @Override
   public void forward(float[] bias) {
     Kernels now = layer.kernels();
-    now.multiply(matrix, bias, layer.in.values(), layer.out.values(), layer.in.batch());
+    Cores.split(
+        rows,
+        layer.work(matrix.values().length),
+        (from, to) ->
+            now.multiply(
+                matrix,
+                bias,
+                layer.in.values(),
+                layer.out.values(),
+                layer.in.batch(),
+                new Range(from, to)));
   }
 
   @Override
@@ -71,19 +82,25 @@ final class SparseLinear implements WeightComputation {
     if (step.collect() == Collect.GRADIENTS) {
       allGradients.record(layer.in, layer.outGradient());
     }
-    float[] inGradient = null;
-    if (layer.inGradient() != null) {
-      inGradient = layer.inGradient().values();
+    float[] inGradient = layer.inGradient() == null ? null : layer.inGradient().values();
+    if (inGradient != null) {
       Arrays.fill(inGradient, 0f);
     }
-    now.backward(
-        matrix,
-        layer.in.values(),
-        layer.outGradient().values(),
-        inGradient,
-        layer.in.batch(),
-        step.learningRate(),
-        step.collect() == Collect.ACTIVE_SQUARES ? squares.sums(matrix.values().length) : null);
+    int weights = matrix.values().length;
+    float[] sums = step.collect() == Collect.ACTIVE_SQUARES ? squares.sums(weights) : null;
+    Cores.split(
+        matrix.blocks(),
+        2 * layer.work(weights),
+        (from, to) ->
+            now.backward(
+                matrix,
+                layer.in.values(),
+                layer.outGradient().values(),
+                inGradient,
+                layer.in.batch(),
+                step.learningRate(),
+                sums,
+                new Range(from, to)));
   }
 
   @Override

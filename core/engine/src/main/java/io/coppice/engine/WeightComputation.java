@@ -4,7 +4,7 @@ import io.coppice.engine.kernels.GradientTarget;
 import java.util.BitSet;
 
 /** One way to compute with a layer's weight. Arrays of parameters are in layout order. */
-interface WeightComputation extends AutoCloseable {
+interface WeightComputation {
 
   /**
    * Sets which weights are active.
@@ -32,8 +32,4 @@ interface WeightComputation extends AutoCloseable {
 
   /** As {@link Layer#addGradients}, for the weight. */
   void addGradients(GradientTarget target, int offset);
-
-  /** Frees memory outside the heap. */
-  @Override
-  default void close() {}
 }

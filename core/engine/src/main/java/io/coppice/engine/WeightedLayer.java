@@ -15,6 +15,14 @@ import java.util.Optional;
  */
 abstract class WeightedLayer extends Layer {
 
+  private enum Path {
+    SPARSE,
+    DENSE,
+    NATIVE
+  }
+
+  final Window window;
+
   private final ChainBuilder builder;
   private final ParameterTensor weight;
 
@@ -29,11 +37,16 @@ abstract class WeightedLayer extends Layer {
   private Mask mask;
   private WeightComputation computation;
 
-  /** Whether the computation's time grows with the number of active weights. */
-  private boolean computesSparsely;
+  private Path path;
 
-  WeightedLayer(ChainBuilder builder, LayerSpec.Weighted spec, FeatureMaps in, FeatureMaps out) {
+  WeightedLayer(
+      ChainBuilder builder,
+      LayerSpec.Weighted spec,
+      FeatureMaps in,
+      FeatureMaps out,
+      Window window) {
     super(in, out);
+    this.window = window;
     this.builder = builder;
     this.weight = builder.tensor(spec.name(), Role.WEIGHT);
     this.biasTensor = spec.bias() ? builder.tensor(spec.name(), Role.BIAS) : null;
@@ -45,6 +58,10 @@ abstract class WeightedLayer extends Layer {
     return weight.layer();
   }
 
+  final boolean isTraining() {
+    return builder.training();
+  }
+
   final Kernels kernels() {
     return builder.kernels().get();
   }
@@ -52,7 +69,7 @@ abstract class WeightedLayer extends Layer {
   @Override
   final Optional<Network.LayerChoice> choice(Mask of) {
     return weight.prunable()
-        ? Optional.of(new Network.LayerChoice(weight.layer(), density(of), computesSparsely))
+        ? Optional.of(new Network.LayerChoice(weight.layer(), density(of), path == Path.SPARSE))
         : Optional.empty();
   }
 
@@ -62,19 +79,51 @@ abstract class WeightedLayer extends Layer {
     return layer < 0 ? 1 : of.density(layer);
   }
 
-  /** Whether the layer can compute by its active weights, or must. */
-  abstract boolean isSparse(boolean preferred);
+  /** Whether our kernels compute the layer by its active weights only. */
+  abstract boolean isSparse(KernelPolicy policy, double density);
 
   abstract WeightComputation newComputation(boolean sparse);
+
+  /** How often a batch uses each weight. */
+  final int uses() {
+    return out.shape().positions() * out.batch();
+  }
+
+  /** The multiplications of one pass over so many weights. */
+  final long work(int weights) {
+    return (long) weights * uses();
+  }
+
+  /** Whether ND4J computes the layer at this density. */
+  final boolean isNative(double density) {
+    return builder.policy().isNative(window, isWide(), density);
+  }
+
+  /** The shortest side of the matrices that the layer multiplies. */
+  final int shortestSide() {
+    return Math.min(uses(), Math.min(window.outputs(), window.weightsAnOutput()));
+  }
+
+  /** Whether its matrices are so large that ND4J beats our own dense kernels. */
+  abstract boolean isWide();
+
+  private Path fastestPath(double density) {
+    if (isNative(density)) {
+      return Path.NATIVE;
+    }
+    return isSparse(builder.policy(), density) ? Path.SPARSE : Path.DENSE;
+  }
 
   @Override
   final void load(float[] parameters, Mask wanted) {
     if (!wanted.equals(mask)) {
-      boolean sparse = isSparse(builder.policy().isSparse(density(wanted)));
-      if (computation == null || computesSparsely != sparse) {
-        close();
-        computation = newComputation(sparse);
-        computesSparsely = sparse;
+      Path fastest = fastestPath(density(wanted));
+      if (path != fastest) {
+        computation =
+            fastest == Path.NATIVE
+                ? new NativeWeights(this, window)
+                : newComputation(fastest == Path.SPARSE);
+        path = fastest;
       }
       int layer = wanted.layout().prunable().indexOf(weight);
       computation.prune(layer < 0 ? null : wanted.bits(layer));
@@ -117,14 +166,16 @@ abstract class WeightedLayer extends Layer {
       return;
     }
     FeatureMaps by = outGradient();
-    for (int c = 0; c < bias.length; c++) {
-      float sum = 0;
-      for (int y = 0; y < by.shape().height(); y++) {
-        sum += kernels().sum(by.values(), by.row(c, y), by.runLength());
-      }
-      bias[c] -= step.learningRate() * sum;
-      biasGradients[c] += step.summand(sum);
-    }
+    Cores.forEachChannel(
+        by,
+        c -> {
+          float sum = 0;
+          for (int y = 0; y < by.shape().height(); y++) {
+            sum += kernels().sum(by.values(), by.row(c, y), by.runLength());
+          }
+          bias[c] -= step.learningRate() * sum;
+          biasGradients[c] += step.summand(sum);
+        });
   }
 
   @Override
@@ -142,14 +193,5 @@ abstract class WeightedLayer extends Layer {
       target.add(biasTensor.offset(), biasGradients);
     }
     forgetGradients();
-  }
-
-  @Override
-  public final void close() {
-    if (computation != null) {
-      computation.close();
-      computation = null;
-      mask = null;
-    }
   }
 }

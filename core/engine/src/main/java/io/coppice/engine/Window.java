@@ -9,6 +9,11 @@ import io.coppice.engine.nn.Axis;
  */
 record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwise) {
 
+  static Window pointwise(int inputs, int outputs) {
+    Axis pixel = new Axis(1, 1, 0);
+    return new Window(inputs, outputs, pixel, pixel, false);
+  }
+
   /** Pixels that the kernel sees. */
   int pixels() {
     return rows.size() * columns.size();

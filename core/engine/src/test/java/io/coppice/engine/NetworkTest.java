@@ -25,6 +25,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Consumer;
 import java.util.function.DoubleSupplier;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
@@ -33,6 +34,7 @@ import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -43,6 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class NetworkTest {
 
   private static final List<Kernels> KERNELS = List.of(Kernels.best(), Kernels.scalar());
+  private static final KernelPolicy WITH_ND4J = new KernelPolicy(0.25, KernelPolicy.Nd4jUse.ALL);
   private static final double[] DENSITIES = {0.0, 0.02, 0.1, 0.3, 0.7, 1.0};
   private static final double[] DENSITIES_WITH_VARIANCE = {0.3, 0.7, 1.0};
 
@@ -79,17 +82,63 @@ class NetworkTest {
     check(stack, batch, random, () -> random.nextInt(3) - 1, DENSITIES);
   }
 
-  /** Only a layer of this size infers with ND4J. */
+  /** It has several tiles in ND4J, and its own path for a single sample. */
   @Example
   @net.jqwik.api.Tag("slow")
   void wideLinearLayerMatchesTheReference() {
     LayerStack stack =
         new LayerStack(
-            new Shape(1030, 1, 1),
+            new Shape(3, 1, 1),
             List.of(
-                new LayerSpec.Flatten(), new LayerSpec.Linear("a", 1025, KaimingUniform.DEFAULT)));
+                new LayerSpec.Flatten(),
+                new LayerSpec.Linear("first", 1030, KaimingUniform.DEFAULT),
+                new LayerSpec.Linear("a", 1025, KaimingUniform.DEFAULT)));
     Random random = new Random(1);
     check(stack, 5, random, () -> random.nextInt(3) - 1, new double[] {0.9});
+    check(stack, 1, random, () -> random.nextInt(3) - 1, new double[] {0.9});
+  }
+
+  /** The second convolution writes whole vectors, but the first needs zeros after each row. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 4})
+  void unpaddedConvolutionMayFollowAnother(int batch) {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(2, 9, 21),
+            List.of(convolution("a", 2, 5, 1, 0, true), convolution("b", 2, 3, 1, 0, true)));
+    Random random = new Random(batch);
+    check(stack, batch, random, () -> random.nextInt(3) - 1, new double[] {1});
+  }
+
+  /** Only wide layers before a ReLU take their gradients from patches. */
+  @Property(tries = 10, seed = "13")
+  void gradientsFromPatchesMatchTheReference(
+      @ForAll @IntRange(min = 1, max = 2) int stride,
+      @ForAll @IntRange(min = 0, max = 2) int padding,
+      @ForAll @IntRange(min = 1, max = 6) int batch,
+      @ForAll long seed) {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(1, 4, 5),
+            List.of(
+                convolution("a", 13, 1, 1, 0, true),
+                convolution("b", 35, 3, stride, padding, true),
+                new LayerSpec.Relu()));
+    Random random = new Random(seed);
+    check(stack, batch, random, () -> random.nextInt(3) - 1, new double[] {0.1, 0.9, 1});
+  }
+
+  /** Tiles and strips begin in the middle of rows and of windows. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void convolutionOfSeveralTilesMatchesTheReference(int stride) {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(1, 11 * stride, 7 * stride),
+            List.of(convolution("a", 61, 1, 1, 0, true), convolution("b", 3, 3, stride, 1, true)));
+    Random random = new Random(stride);
+    check(stack, 7, random, () -> random.nextInt(3) - 1, new double[] {0.9});
+    check(stack, 7, random, () -> random.nextInt(3) - 1, new double[] {0.2});
   }
 
   @Property(tries = 20, seed = "8")
@@ -158,6 +207,7 @@ class NetworkTest {
                   name, rows, columns, true, KaimingUniform.DEFAULT)
               : new LayerSpec.Convolution(
                   name, outputs, rows, columns, false, true, KaimingUniform.DEFAULT));
+
       stack = new LayerStack(stack.input(), layers);
     }
     check(stack, batch, random, () -> random.nextInt(3) - 1, DENSITIES);
@@ -359,10 +409,11 @@ class NetworkTest {
 
   /**
    * Compares all results of a training step with the reference, on all kernels and with all
-   * policies.
+   * policies, on one thread and on three.
    */
   private static void check(
       LayerStack stack, int batch, Random random, DoubleSupplier values, double[] densities) {
+
     float[] parameters = draw(values, stack.layout().size());
     for (ParameterTensor tensor : stack.layout().tensors()) {
       if (tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE) {
@@ -388,129 +439,130 @@ class NetworkTest {
       expectedEnd[i] -= 0.5 * gradient[i] * factors[i];
     }
 
-    for (Kernels kernels : KERNELS) {
-      for (KernelPolicy policy :
-          List.of(KernelPolicy.SPARSE, KernelPolicy.DENSE, new KernelPolicy(0.5))) {
-        String by = kernels.description() + ", " + policy;
-        try (Network network = Network.on(kernels, stack, batch, policy, true)) {
-          float[] actual = new float[logits.length];
-          network.load(parameters, mask);
-          network.forward(images, actual);
-          assertClose(by + ", logits", actual, logits);
-          float[] actualGradient = new float[gradient.length];
-          network.train(logitGradient, 0, Collect.GRADIENTS);
-          network.addGradients(new GradientTarget(actualGradient, false, 1));
-          assertClose(by + ", gradient", actualGradient, gradient);
-          float[] unmoved = used.clone();
-          network.store(unmoved);
-          for (ParameterTensor tensor : stack.layout().tensors()) {
-            if (tensor.role().learned()) {
-              assertThat(Arrays.copyOfRange(unmoved, tensor.offset(), tensor.end()))
-                  .as("%s, %s of %s after a step of rate 0", by, tensor.role(), tensor.layer())
-                  .isEqualTo(Arrays.copyOfRange(used, tensor.offset(), tensor.end()));
+    Consumer<Kernels> compare =
+        kernels -> {
+          for (KernelPolicy policy :
+              List.of(KernelPolicy.SPARSE, KernelPolicy.DENSE, new KernelPolicy(0.5), WITH_ND4J)) {
+            String by = kernels.description() + ", " + policy;
+            Network network = Network.on(kernels, stack, batch, policy, true);
+            float[] actual = new float[logits.length];
+            network.load(parameters, mask);
+            network.forward(images, actual);
+            assertClose(by + ", logits", actual, logits);
+            float[] actualGradient = new float[gradient.length];
+            network.train(logitGradient, 0, Collect.GRADIENTS);
+            network.addGradients(new GradientTarget(actualGradient, false, 1));
+            assertClose(by + ", gradient", actualGradient, gradient);
+            float[] unmoved = used.clone();
+            network.store(unmoved);
+            for (ParameterTensor tensor : stack.layout().tensors()) {
+              if (tensor.role().learned()) {
+                assertThat(Arrays.copyOfRange(unmoved, tensor.offset(), tensor.end()))
+                    .as("%s, %s of %s after a step of rate 0", by, tensor.role(), tensor.layer())
+                    .isEqualTo(Arrays.copyOfRange(used, tensor.offset(), tensor.end()));
+              }
             }
+
+            network.forward(images, actual);
+            network.train(logitGradient, 0, Collect.ACTIVE_SQUARES);
+            network.train(logitGradient, 0, Collect.ACTIVE_SQUARES);
+            float[] ofActive = new float[gradient.length];
+            network.addGradients(new GradientTarget(ofActive, false, 1));
+            mask.zeroPruned(ofActive);
+            assertClose(by + ", squares of active parameters", ofActive, activeSquares);
+
+            network.load(parameters, mask);
+            network.forward(images, actual);
+            network.train(logitGradient, 0.5f, Collect.GRADIENTS);
+            float[] squares = new float[gradient.length];
+            network.addGradients(new GradientTarget(squares, true, 2));
+            assertClose(by + ", squared sums", squares, expectedSquares);
+            float[] end = used.clone();
+            network.store(end);
+            assertClose(by + ", parameters after the step", end, expectedEnd);
+
+            float[] nothing = new float[gradient.length];
+            network.addGradients(new GradientTarget(nothing, false, 2));
+            assertThat(nothing).containsOnly(0f);
+
+            network.load(parameters, mask);
+            network.forward(images, actual);
+            network.train(logitGradient, 0, Collect.GRADIENTS);
+            network.forward(images, actual);
+            network.train(logitGradient, 0, Collect.GRADIENTS);
+            float[] sums = new float[gradient.length];
+            network.addGradients(new GradientTarget(sums, false, 2));
+            assertClose(by + ", sums", sums, expectedSums);
+            network = Network.on(kernels, stack, batch, policy, false);
+            actual = new float[logits.length];
+            network.load(parameters, mask);
+            network.forward(images, actual);
+            assertClose(by + ", inference", actual, inferred);
           }
-
-          network.forward(images, actual);
-          network.train(logitGradient, 0, Collect.ACTIVE_SQUARES);
-          network.train(logitGradient, 0, Collect.ACTIVE_SQUARES);
-          float[] ofActive = new float[gradient.length];
-          network.addGradients(new GradientTarget(ofActive, false, 1));
-          mask.zeroPruned(ofActive);
-          assertClose(by + ", squares of active parameters", ofActive, activeSquares);
-
-          network.load(parameters, mask);
-          network.forward(images, actual);
-          network.train(logitGradient, 0.5f, Collect.GRADIENTS);
-          float[] squares = new float[gradient.length];
-          network.addGradients(new GradientTarget(squares, true, 2));
-          assertClose(by + ", squared sums", squares, expectedSquares);
-          float[] end = used.clone();
-          network.store(end);
-          assertClose(by + ", parameters after the step", end, expectedEnd);
-
-          float[] nothing = new float[gradient.length];
-          network.addGradients(new GradientTarget(nothing, false, 2));
-          assertThat(nothing).containsOnly(0f);
-
-          network.load(parameters, mask);
-          network.forward(images, actual);
-          network.train(logitGradient, 0, Collect.GRADIENTS);
-          network.forward(images, actual);
-          network.train(logitGradient, 0, Collect.GRADIENTS);
-          float[] sums = new float[gradient.length];
-          network.addGradients(new GradientTarget(sums, false, 2));
-          assertClose(by + ", sums", sums, expectedSums);
-        }
-        try (Network network = Network.on(kernels, stack, batch, policy, false)) {
-          float[] actual = new float[logits.length];
-          network.load(parameters, mask);
-          network.forward(images, actual);
-          assertClose(by + ", inference", actual, inferred);
-        }
-      }
-    }
+        };
+    Cores.splittingAll(1, () -> compare.accept(Kernels.best()));
+    Cores.splittingAll(3, () -> KERNELS.forEach(compare));
   }
 
   /**
    * Compares rounds with the reference while masks go from full to sparse to empty to full. Some
    * rounds are interrupted.
    */
-  @Test
+  @ParameterizedTest
+  @EnumSource(names = {"NONE", "ALL"})
   @Tag("slow")
-  void networkIsReusedAcrossRounds() {
+  void networkIsReusedAcrossRounds(KernelPolicy.Nd4jUse nd4j) {
     Architecture architecture = new Architecture("lenet5", 1, 12, 12, 3);
     LayerStack stack = architecture.stack();
     Random random = new Random(3);
     int batch = 5;
     for (Kernels kernels : List.of(Kernels.best(), Kernels.scalar(), changingKernels())) {
-      try (Network network = Network.on(kernels, stack, batch, new KernelPolicy(0.5), true)) {
-        float[] model = InitialParameters.of(architecture, 3);
-        for (double density : new double[] {1, 0.3, 0.7, 0.05, 0, 1, 0.4}) {
-          Mask mask = randomMask(stack, random, density);
-          float[] factors = mask.factors();
-          // An interrupted round leaves nothing behind.
-          network.load(model, mask);
-          network.forward(draw(random::nextGaussian, batch * 144), new float[batch * 3]);
-          network.train(draw(random::nextGaussian, batch * 3), 0.1f, Collect.GRADIENTS);
+      Network network = Network.on(kernels, stack, batch, new KernelPolicy(0.5, nd4j), true);
+      float[] model = InitialParameters.of(architecture, 3);
+      for (double density : new double[] {1, 0.3, 0.7, 0.05, 0, 1, 0.4}) {
+        Mask mask = randomMask(stack, random, density);
+        float[] factors = mask.factors();
+        // An interrupted round leaves nothing behind.
+        network.load(model, mask);
+        network.forward(draw(random::nextGaussian, batch * 144), new float[batch * 3]);
+        network.train(draw(random::nextGaussian, batch * 3), 0.1f, Collect.GRADIENTS);
 
-          // The values of pruned parameters do not matter.
-          float[] given = model.clone();
-          float[] used = model.clone();
-          mask.zeroPruned(used);
-          for (int i = 0; i < given.length; i++) {
-            given[i] = factors[i] == 0 ? Float.NaN : given[i];
-          }
-          boolean summing = random.nextBoolean();
-          double[] expected = doubles(used);
-          double[] sums = new double[expected.length];
-          network.load(given, mask);
-          for (int step = 0; step < 3; step++) {
-            float[] images = draw(random::nextGaussian, batch * 144);
-            float[] logitGradient = draw(() -> 0.01 * random.nextGaussian(), batch * 3);
-            float[] logits = new float[batch * 3];
-            ReferenceNetwork reference = new ReferenceNetwork(stack, expected);
-            network.forward(images, logits);
-            assertClose("logits", logits, reference.forward(doubles(images)));
-            network.train(logitGradient, 0.1f, summing ? Collect.GRADIENTS : Collect.NOTHING);
-            double[] gradient = reference.backward(doubles(logitGradient));
-            for (int i = 0; i < gradient.length; i++) {
-              sums[i] += gradient[i];
-              expected[i] -= 0.1 * gradient[i] * factors[i];
-            }
-          }
-          float[] end = used.clone();
-          network.store(end);
-          assertClose("parameters at density " + density, end, expected);
-          boolean squared = random.nextBoolean();
-          float[] summed = new float[sums.length];
-          network.addGradients(new GradientTarget(summed, squared, 2));
-          assertClose(
-              "gradients at density " + density,
-              summed,
-              Arrays.stream(sums).map(g -> summing ? 2 * (squared ? g * g : g) : 0).toArray());
-          mask.scatterAdd(network.activeDelta(model), model);
+        // The values of pruned parameters do not matter.
+        float[] given = model.clone();
+        float[] used = model.clone();
+        mask.zeroPruned(used);
+        for (int i = 0; i < given.length; i++) {
+          given[i] = factors[i] == 0 ? Float.NaN : given[i];
         }
+        boolean summing = random.nextBoolean();
+        double[] expected = doubles(used);
+        double[] sums = new double[expected.length];
+        network.load(given, mask);
+        for (int step = 0; step < 3; step++) {
+          float[] images = draw(random::nextGaussian, batch * 144);
+          float[] logitGradient = draw(() -> 0.01 * random.nextGaussian(), batch * 3);
+          float[] logits = new float[batch * 3];
+          ReferenceNetwork reference = new ReferenceNetwork(stack, expected);
+          network.forward(images, logits);
+          assertClose("logits", logits, reference.forward(doubles(images)));
+          network.train(logitGradient, 0.1f, summing ? Collect.GRADIENTS : Collect.NOTHING);
+          double[] gradient = reference.backward(doubles(logitGradient));
+          for (int i = 0; i < gradient.length; i++) {
+            sums[i] += gradient[i];
+            expected[i] -= 0.1 * gradient[i] * factors[i];
+          }
+        }
+        float[] end = used.clone();
+        network.store(end);
+        assertClose("parameters at density " + density, end, expected);
+        boolean squared = random.nextBoolean();
+        float[] summed = new float[sums.length];
+        network.addGradients(new GradientTarget(summed, squared, 2));
+        assertClose(
+            "gradients at density " + density,
+            summed,
+            Arrays.stream(sums).map(g -> summing ? 2 * (squared ? g * g : g) : 0).toArray());
+        mask.scatterAdd(network.activeDelta(model), model);
       }
     }
   }
@@ -538,10 +590,9 @@ class NetworkTest {
     double[] expected = new ReferenceNetwork(architecture.stack(), used).infer(doubles(images));
     for (KernelPolicy policy : List.of(KernelPolicy.DEFAULT, KernelPolicy.DENSE)) {
       float[] logits = new float[30];
-      try (Network network = Network.forInference(architecture.stack(), 3, policy)) {
-        network.load(parameters, mask);
-        network.forward(images, logits);
-      }
+      Network network = Network.forInference(architecture.stack(), 3, policy);
+      network.load(parameters, mask);
+      network.forward(images, logits);
       assertClose("logits", logits, expected);
     }
   }
@@ -551,18 +602,17 @@ class NetworkTest {
     Architecture architecture = new Architecture("mlp", 1, 6, 6, 3);
     float[] parameters = InitialParameters.of(architecture, 3);
     KernelPolicy policy = new KernelPolicy(0.5);
-    try (Network network = Network.forTraining(architecture.stack(), 2, policy)) {
-      network.load(parameters, Mask.full(architecture.layout()));
-      assertThat(network.choices()).extracting(Network.LayerChoice::sparse).containsOnly(false);
-      network.load(parameters, randomMask(architecture.stack(), new Random(1), 0.3));
-      assertThat(network.choices())
-          .extracting(Network.LayerChoice::layer, Network.LayerChoice::sparse)
-          .containsExactly(tuple("fc1", true), tuple("fc2", true), tuple("fc3", true));
-      network.load(parameters, Mask.full(architecture.layout()));
-      float[] stored = new float[parameters.length];
-      network.store(stored);
-      assertThat(stored).isEqualTo(parameters);
-    }
+    Network network = Network.forTraining(architecture.stack(), 2, policy);
+    network.load(parameters, Mask.full(architecture.layout()));
+    assertThat(network.choices()).extracting(Network.LayerChoice::sparse).containsOnly(false);
+    network.load(parameters, randomMask(architecture.stack(), new Random(1), 0.3));
+    assertThat(network.choices())
+        .extracting(Network.LayerChoice::layer, Network.LayerChoice::sparse)
+        .containsExactly(tuple("fc1", true), tuple("fc2", true), tuple("fc3", true));
+    network.load(parameters, Mask.full(architecture.layout()));
+    float[] stored = new float[parameters.length];
+    network.store(stored);
+    assertThat(stored).isEqualTo(parameters);
   }
 
   @Test
@@ -573,10 +623,9 @@ class NetworkTest {
     for (KernelPolicy policy : List.of(KernelPolicy.SPARSE, KernelPolicy.DENSE)) {
       float[] stored = new float[parameters.length];
       Arrays.fill(stored, 7);
-      try (Network network = Network.forInference(architecture.stack(), 1, policy)) {
-        network.load(parameters, mask);
-        network.store(stored);
-      }
+      Network network = Network.forInference(architecture.stack(), 1, policy);
+      network.load(parameters, mask);
+      network.store(stored);
       float[] factors = mask.factors();
       for (int i = 0; i < stored.length; i++) {
         assertThat(stored[i]).isEqualTo(factors[i] == 0 ? 7 : parameters[i]);
@@ -589,14 +638,13 @@ class NetworkTest {
     LayerStack stack = new Architecture("mlp", 1, 6, 6, 3).stack();
     assertThatThrownBy(() -> Network.forTraining(stack, 0, KernelPolicy.DEFAULT))
         .hasMessage("A batch needs at least 1 sample, not 0.");
-    try (Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT)) {
-      assertThatThrownBy(() -> network.load(new float[3], Mask.full(stack.layout())))
-          .hasMessageContaining("parameters, not 3.");
-      assertThatThrownBy(() -> network.train(new float[3], 1, Collect.NOTHING))
-          .hasMessage("This network is for inference only.");
-      assertThatThrownBy(() -> network.addGradients(new GradientTarget(new float[3], false, 1)))
-          .hasMessage("This network is for inference only.");
-    }
+    Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
+    assertThatThrownBy(() -> network.load(new float[3], Mask.full(stack.layout())))
+        .hasMessageContaining("parameters, not 3.");
+    assertThatThrownBy(() -> network.train(new float[3], 1, Collect.NOTHING))
+        .hasMessage("This network is for inference only.");
+    assertThatThrownBy(() -> network.addGradients(new GradientTarget(new float[3], false, 1)))
+        .hasMessage("This network is for inference only.");
   }
 
   /** A mask with one of these densities in every layer. */

@@ -299,12 +299,9 @@ public final class Model implements AutoCloseable {
     return isKnown ? answer : answer.warning(Prediction.UNLIKE);
   }
 
-  /** Frees the model's buffers, after any computation that is running. Further calls do nothing. */
+  /** Ends the model's use, after any computation that is running. Further calls do nothing. */
   @Override
   public synchronized void close() {
-    if (!isClosed) {
-      isClosed = true;
-      predictor.close();
-    }
+    isClosed = true;
   }
 }

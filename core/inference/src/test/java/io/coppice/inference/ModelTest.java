@@ -103,9 +103,8 @@ class ModelTest {
     Dataset data =
         Datasets.open(directory.resolve("data"), Split.TEST)
             .preprocess(read.data(), COLOURED.stack().input());
-    try (Model saved = Model.open(file);
-        Predictor predictor =
-            new Predictor(COLOURED, read.loss(), read.parameters(), read.mask(), 3)) {
+    try (Model saved = Model.open(file)) {
+      Predictor predictor = new Predictor(COLOURED, read.loss(), read.parameters(), read.mask(), 3);
       predictor.read(data, 0, 3);
       predictor.compute();
       for (int i = 0; i < data.size(); i++) {

@@ -296,17 +296,16 @@ class PretrainedTest {
     float[] input = new float[MobileNet.DEFAULT_INPUT.size()];
     IntStream.range(0, input.length).forEach(i -> input[i] = i % 251 / 250f);
 
-    try (Predictor predictor =
+    Predictor predictor =
         new Predictor(
-            network.architecture(), Loss.SOFTMAX_CROSS_ENTROPY, parameters, Mask.full(layout), 1)) {
-      predictor.read(input);
-      predictor.compute();
+            network.architecture(), Loss.SOFTMAX_CROSS_ENTROPY, parameters, Mask.full(layout), 1);
+    predictor.read(input);
+    predictor.compute();
 
-      double[] features = IntStream.range(0, 256).mapToDouble(f -> predictor.logit(0, f)).toArray();
-      assertThat(features)
-          .startsWith(
-              new double[] {0.53236, 1.89317, 0.74562, 0.24073, 0.33977, 0.02166}, within(1e-4));
-      assertThat(Arrays.stream(features).sum()).isCloseTo(150.909, within(2e-3));
-    }
+    double[] features = IntStream.range(0, 256).mapToDouble(f -> predictor.logit(0, f)).toArray();
+    assertThat(features)
+        .startsWith(
+            new double[] {0.53236, 1.89317, 0.74562, 0.24073, 0.33977, 0.02166}, within(1e-4));
+    assertThat(Arrays.stream(features).sum()).isCloseTo(150.909, within(2e-3));
   }
 }

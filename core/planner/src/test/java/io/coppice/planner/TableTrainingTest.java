@@ -81,9 +81,8 @@ class TableTrainingTest {
   }
 
   private static Evaluation test(TrainingPlan run, float[] model, Dataset data) {
-    try (Evaluator evaluator = run.evaluator()) {
-      return evaluator.evaluate(model, mask(run), run.preprocess(data));
-    }
+    Evaluator evaluator = run.evaluator();
+    return evaluator.evaluate(model, mask(run), run.preprocess(data));
   }
 
   /** Ten huge values are too many to count as wild. */
@@ -127,17 +126,16 @@ class TableTrainingTest {
     TrainingPlan run = define(data, new Overrides().set("model.loss=" + loss));
     float[] model = train(run, data);
 
-    try (Predictor predictor =
+    Predictor predictor =
         new Predictor(run.architecture(), run.loss(), model, mask(run), 100)
-            .calibrated(run.logitOffsets())) {
-      predictor.read(
-          run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
-      predictor.compute();
-      assertThat(IntStream.range(0, 100).mapToDouble(i -> predictor.probability(i, 1)).sum())
-          .isBetween(35.0, 45.0);
-      assertThat(IntStream.range(0, 100).map(predictor::favoured).sum()).isGreaterThan(90);
-      assertThat(IntStream.range(0, 100).map(predictor::predicted).sum()).isZero();
-    }
+            .calibrated(run.logitOffsets());
+    predictor.read(
+        run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
+    predictor.compute();
+    assertThat(IntStream.range(0, 100).mapToDouble(i -> predictor.probability(i, 1)).sum())
+        .isBetween(35.0, 45.0);
+    assertThat(IntStream.range(0, 100).map(predictor::favoured).sum()).isGreaterThan(90);
+    assertThat(IntStream.range(0, 100).map(predictor::predicted).sum()).isZero();
     assertThat(test(run, model, data).accuracy()).as("always fine").isEqualTo(0.88);
     assertThat(test(run, model, data).meanLoss()).as("the entropy").isCloseTo(0.293, within(0.01));
   }

@@ -229,13 +229,11 @@ final class NextRun {
   }
 
   private double score(Dataset data) {
-    try (Evaluator evaluator = earlier.evaluator()) {
-      var result =
-          evaluator.evaluate(trained.parameters(), trained.mask(), earlier.preprocess(data));
-      return result.metrics() instanceof NumberMetrics numbers
-          ? numbers.r2().orElse(0)
-          : result.accuracy();
-    }
+    Evaluator evaluator = earlier.evaluator();
+    var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.preprocess(data));
+    return result.metrics() instanceof NumberMetrics numbers
+        ? numbers.r2().orElse(0)
+        : result.accuracy();
   }
 
   /**

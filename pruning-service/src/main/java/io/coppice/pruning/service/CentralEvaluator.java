@@ -79,10 +79,8 @@ final class CentralEvaluator extends RunWorker {
       }
       throw e;
     }
-    try (Evaluator open = run.evaluator()) {
-      evaluator = open;
-      super.work();
-    }
+    evaluator = run.evaluator();
+    super.work();
   }
 
   @Override

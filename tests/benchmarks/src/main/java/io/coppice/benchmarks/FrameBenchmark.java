@@ -43,8 +43,8 @@ public final class FrameBenchmark {
     try (SessionOptions options = new SessionOptions()) {
       options.setIntraOpNumThreads(1);
       try (OrtSession peer = runtime.createSession(args[0], options);
-          OnnxTensor tensor = OnnxTensor.createTensor(runtime, FloatBuffer.wrap(pictures), shape);
-          Network own = Network.forInference(stack, batch, KernelPolicy.DEFAULT)) {
+          OnnxTensor tensor = OnnxTensor.createTensor(runtime, FloatBuffer.wrap(pictures), shape)) {
+        Network own = Network.forInference(stack, batch, KernelPolicy.DEFAULT);
         own.load(file.parameters(), Mask.ofNonZero(stack.layout(), file.parameters()));
         compare(own, pictures, peer, Map.of(peer.getInputNames().iterator().next(), tensor));
       }

@@ -4,16 +4,21 @@ import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
 import io.coppice.data.Dataset;
+import io.coppice.engine.Cores;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
+import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.pruning.CostModel;
 import io.coppice.pruning.MaskDecision;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.OptionalDouble;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -28,7 +33,6 @@ import org.openjdk.jmh.annotations.Param;
 import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
-import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /** What an agent computes with a network that is pruned at random. */
@@ -50,11 +54,15 @@ public class ModelBenchmark {
    */
   private static final int STEPS = 5;
 
-  @Param({"conv2", "lenet5", "vgg11"})
+  /** A built-in network, or the path of an ONNX file. */
+  @Param({"conv2", "lenet5", "vgg11", "resnet18"})
   private String network;
 
   @Param({"1", "0.3", "0.1", "0.05", "0.01"})
   private double density;
+
+  @Param("1")
+  private int threads = 1;
 
   private float[] model;
   private Mask mask;
@@ -73,10 +81,14 @@ public class ModelBenchmark {
 
   @Setup
   public void open() {
+    Cores.limit(threads);
     Architecture architecture =
         switch (network) {
           case "conv2" -> new Architecture(network, 1, 28, 28, 62);
           case "vgg11" -> new Architecture(network, 3, 32, 32, 10);
+          case "resnet18" -> new Architecture(network, 3, 96, 96, 10);
+          case String file when file.endsWith(".onnx") ->
+              OnnxNetwork.read(Path.of(file)).architecture();
           default -> new Architecture(network, 1, 28, 28, 10);
         };
     model = InitialParameters.of(architecture, 0);
@@ -124,9 +136,28 @@ public class ModelBenchmark {
     return MaskDecision.decide(mask, model, importance, cost, 0.3, OptionalDouble.empty());
   }
 
-  @TearDown
-  public void close() {
+  /**
+   * Times rounds for step_time.py, which lets them take turns with PyTorch. The argument names the
+   * network. Each line of input has a density, the threads, and whether to collect importance. The
+   * answer is a step's milliseconds.
+   */
+  public static void main(String[] args) {
+    Map<String, ModelBenchmark> byDensity = new HashMap<>();
+    for (String line = IO.readln(); line != null; line = IO.readln()) {
+      String[] words = line.split(" ", -1);
+      ModelBenchmark benchmark = byDensity.computeIfAbsent(words[0], own -> opened(args[0], own));
+      Cores.limit(Integer.parseInt(words[1]));
+      long start = System.nanoTime();
+      benchmark.train(Boolean.parseBoolean(words[2]) ? benchmark.gathered : null);
+      IO.println((System.nanoTime() - start) / 1e6 / STEPS);
+    }
+  }
 
-    inference.close();
+  private static ModelBenchmark opened(String network, String density) {
+    ModelBenchmark benchmark = new ModelBenchmark();
+    benchmark.network = network;
+    benchmark.density = Double.parseDouble(density);
+    benchmark.open();
+    return benchmark;
   }
 }

@@ -65,12 +65,11 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
 
   /** Writes a model's outputs for some rows into those for all rows. */
   private static void answer(TrainedModel model, Dataset tested, int[] rows, float[] all) {
-    try (Predictor predictor = model.predictor(32)) {
-      float[] outputs = predictor.outputs(tested.subset(rows));
-      int width = predictor.classes();
-      for (int i = 0; i < rows.length; i++) {
-        System.arraycopy(outputs, i * width, all, rows[i] * width, width);
-      }
+    Predictor predictor = model.predictor(32);
+    float[] outputs = predictor.outputs(tested.subset(rows));
+    int width = predictor.classes();
+    for (int i = 0; i < rows.length; i++) {
+      System.arraycopy(outputs, i * width, all, rows[i] * width, width);
     }
   }
 

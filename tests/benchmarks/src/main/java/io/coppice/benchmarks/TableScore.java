@@ -61,23 +61,22 @@ record TableScore(
     TrainedModel rounded =
         SizeLimit.of(run.definition()).rounded(TrainedModels.of(run, last, run.dataSpec(), ""));
     TrainedModel model = CompactModel.of(rounded);
-    try (Evaluator evaluator = run.evaluator()) {
-      Metrics metrics =
-          evaluator.evaluate(rounded.parameters(), last.mask(), run.preprocess(test)).metrics();
-      return new TableScore(
-          metric(metrics),
-          score(metric(metrics), metrics),
-          run.dataSpec().target().isPresent()
-              ? new Predictions(model, test).totalRatio().orElse(Double.NaN)
-              : Double.NaN,
-          result.rounds(),
-          model.layout().prunable().getFirst().shape().getFirst(),
-          result.uploadBytes(),
-          OnnxFile.size(model, CoppiceVersion.read()),
-          run.dataSpec().label().orElse(""),
-          run.dataSpec().columns().stream().map(Feature::name).toList(),
-          sites.apply(model));
-    }
+    Evaluator evaluator = run.evaluator();
+    Metrics metrics =
+        evaluator.evaluate(rounded.parameters(), last.mask(), run.preprocess(test)).metrics();
+    return new TableScore(
+        metric(metrics),
+        score(metric(metrics), metrics),
+        run.dataSpec().target().isPresent()
+            ? new Predictions(model, test).totalRatio().orElse(Double.NaN)
+            : Double.NaN,
+        result.rounds(),
+        model.layout().prunable().getFirst().shape().getFirst(),
+        result.uploadBytes(),
+        OnnxFile.size(model, CoppiceVersion.read()),
+        run.dataSpec().label().orElse(""),
+        run.dataSpec().columns().stream().map(Feature::name).toList(),
+        sites.apply(model));
   }
 
   static String metric(Metrics metrics) {

@@ -67,13 +67,10 @@ class OwnDataTest {
                   + ":3: There is no class 'poor' in this run; its classes are young, rich, old.");
       RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
       Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
-      try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
-        assertThat(
-                evaluator
-                    .evaluate(model.parameters(), model.mask(), run.preprocess(all))
-                    .accuracy())
-            .isGreaterThan(0.95);
-      }
+      Evaluator evaluator = new Evaluator(run.architecture(), run.loss());
+      assertThat(
+              evaluator.evaluate(model.parameters(), model.mask(), run.preprocess(all)).accuracy())
+          .isGreaterThan(0.95);
     }
   }
 

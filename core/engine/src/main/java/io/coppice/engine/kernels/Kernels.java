@@ -47,9 +47,17 @@ public interface Kernels {
    * @param taps the active weights, by output map
    * @param bias one value per map, or null for none
    * @param sweep rows and runs of a map
+   * @param maps the output maps to compute. Other threads may compute the others
    */
   void correlate(
-      Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep sweep);
+      Taps taps,
+      float[] bias,
+      float[] in,
+      int inOrigin,
+      float[] out,
+      int outOrigin,
+      Sweep sweep,
+      Range maps);
 
   /**
    * Like {@link #correlate}, with all weights.
@@ -65,14 +73,16 @@ public interface Kernels {
       int inOrigin,
       float[] out,
       int outOrigin,
-      Sweep rows) {
+      Sweep rows,
+      Range maps) {
     Sweep sweep = rows.merged(4 * SLACK);
-    sweep.fill(out, outOrigin, bias.length, bias);
-    Rows all = new Rows(weights, 0, offsets.length);
+    sweep.fill(out, outOrigin, maps, bias);
+    Rows all = new Rows(weights, maps.from() * offsets.length, offsets.length);
+    int first = outOrigin + maps.from() * sweep.outPlane();
     for (int y = 0; y < sweep.rows(); y++) {
-      Rows sums = new Rows(out, outOrigin + y * sweep.outPitch(), sweep.outPlane());
+      Rows sums = new Rows(out, first + y * sweep.outPitch(), sweep.outPlane());
       int p = inOrigin + y * sweep.inPitch();
-      addProduct(all, bias.length, offsets, offsets.length, in, p, sums, sweep.runLength());
+      addProduct(all, maps.size(), offsets, offsets.length, in, p, sums, sweep.runLength());
     }
   }
 
@@ -91,6 +101,7 @@ public interface Kernels {
       float[] outGradient,
       int outOrigin,
       Sweep sweep,
+      Range maps,
       float[] gradient);
 
   /**
@@ -124,7 +135,7 @@ public interface Kernels {
    * @param y takes {@code [rows][batch]}
    * @param batch 1 or a multiple of 4
    */
-  void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch);
+  void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch, Range rows);
 
   /**
    * A linear layer's backward pass and its step of SGD. Adds {@code W^T yGradient} to {@code
@@ -133,6 +144,7 @@ public interface Kernels {
    * @param xGradient {@code [columns][batch]}; null if it is not needed
    * @param batch 1 or a multiple of 4
    * @param squares the square of every active weight's gradient is added to them; may be null
+   * @param blocks the blocks of columns to compute. Other threads may compute the others
    */
   void backward(
       SparseMatrix matrix,
@@ -141,7 +153,36 @@ public interface Kernels {
       float[] xGradient,
       int batch,
       float rate,
-      float[] squares);
+      float[] squares,
+      Range blocks);
+
+  /**
+   * {@code out[o + i] = u * a[p + i] + v * (b[q + i] - centre) + shift}. Touches nothing beyond the
+   * runs.
+   */
+  void combine(
+      float u,
+      float[] a,
+      int p,
+      float v,
+      float[] b,
+      int q,
+      float centre,
+      float shift,
+      float[] out,
+      int o,
+      int length);
+
+  /** {@code sums[o + i] += factor * in[p + i]}. Touches nothing beyond the runs. */
+  default void add(float factor, float[] in, int p, float[] sums, int o, int length) {
+    combine(factor, in, p, 1, sums, o, 0, 0, sums, o, length);
+  }
+
+  /** The sum of {@code (a[p + i] - aCentre) * (b[q + i] - bCentre)}. */
+  float centredDot(float[] a, int p, float aCentre, float[] b, int q, float bCentre, int length);
+
+  /** Sets the values of a run to 0 where they are not active, even if they are NaN. */
+  void mask(float[] values, boolean[] isActive, int from, int length);
 
   /** The sum of {@code length} values. Four sums side by side do not wait for each other. */
   default float sum(float[] values, int from, int length) {

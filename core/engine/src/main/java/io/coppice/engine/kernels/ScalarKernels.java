@@ -15,9 +15,18 @@ final class ScalarKernels implements Kernels {
 
   @Override
   public void correlate(
-      Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep sweep) {
-    sweep.fill(out, outOrigin, taps.maps(), bias);
-    for (int map = 0; map < taps.maps(); map++) {
+      Taps taps,
+      float[] bias,
+      float[] in,
+      int inOrigin,
+      float[] out,
+      int outOrigin,
+      Sweep rows,
+      Range maps) {
+    // Without gaps between the rows, the last row's slack would reach into the next map.
+    Sweep sweep = rows.merged(0);
+    sweep.fill(out, outOrigin, maps, bias);
+    for (int map = maps.from(); map < maps.to(); map++) {
       for (int y = 0; y < sweep.rows(); y++) {
         int o = outOrigin + map * sweep.outPlane() + y * sweep.outPitch();
         for (int k = taps.start(map); k < taps.end(map); k++) {
@@ -42,8 +51,9 @@ final class ScalarKernels implements Kernels {
       float[] outGradient,
       int outOrigin,
       Sweep sweep,
+      Range maps,
       float[] gradient) {
-    for (int map = 0; map < taps.maps(); map++) {
+    for (int map = maps.from(); map < maps.to(); map++) {
       for (int k = taps.start(map); k < taps.end(map); k++) {
         float sum = 0;
         for (int y = 0; y < sweep.rows(); y++) {
@@ -84,12 +94,15 @@ final class ScalarKernels implements Kernels {
   }
 
   @Override
-  public void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch) {
-    for (int row = 0; row < matrix.rows(); row++) {
+  public void multiply(
+      SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch, Range rows) {
+    for (int row = rows.from(); row < rows.to(); row++) {
       Arrays.fill(y, row * batch, (row + 1) * batch, bias[row]);
     }
     forEachWeight(
         matrix,
+        new Range(0, matrix.blocks()),
+        rows,
         (row, k) ->
             addRun(matrix.values()[k], x, matrix.columns()[k] * batch, y, row * batch, batch));
   }
@@ -102,9 +115,12 @@ final class ScalarKernels implements Kernels {
       float[] xGradient,
       int batch,
       float rate,
-      float[] squares) {
+      float[] squares,
+      Range blocks) {
     forEachWeight(
         matrix,
+        blocks,
+        new Range(0, matrix.rows()),
         (row, k) -> {
           int p = matrix.columns()[k] * batch;
           if (xGradient != null) {
@@ -122,10 +138,14 @@ final class ScalarKernels implements Kernels {
     void visit(int row, int k);
   }
 
-  private static void forEachWeight(SparseMatrix matrix, WeightVisitor visitor) {
-    for (int segment = 0; segment < matrix.segments(); segment++) {
-      for (int k = matrix.start(segment); k < matrix.end(segment); k++) {
-        visitor.visit(matrix.row(segment), k);
+  private static void forEachWeight(
+      SparseMatrix matrix, Range blocks, Range rows, WeightVisitor visitor) {
+    for (int block = blocks.from(); block < blocks.to(); block++) {
+      for (int row = rows.from(); row < rows.to(); row++) {
+        int segment = block * matrix.rows() + row;
+        for (int k = matrix.start(segment); k < matrix.end(segment); k++) {
+          visitor.visit(row, k);
+        }
       }
     }
   }
@@ -136,6 +156,41 @@ final class ScalarKernels implements Kernels {
       sum += a[p + i] * b[q + i];
     }
     return sum;
+  }
+
+  @Override
+  public void combine(
+      float u,
+      float[] a,
+      int p,
+      float v,
+      float[] b,
+      int q,
+      float centre,
+      float shift,
+      float[] out,
+      int o,
+      int length) {
+    for (int i = 0; i < length; i++) {
+      out[o + i] = u * a[p + i] + v * (b[q + i] - centre) + shift;
+    }
+  }
+
+  @Override
+  public float centredDot(
+      float[] a, int p, float aCentre, float[] b, int q, float bCentre, int length) {
+    double sum = 0;
+    for (int i = 0; i < length; i++) {
+      sum += (a[p + i] - aCentre) * (b[q + i] - bCentre);
+    }
+    return (float) sum;
+  }
+
+  @Override
+  public void mask(float[] values, boolean[] isActive, int from, int length) {
+    for (int i = from; i < from + length; i++) {
+      values[i] = isActive[i] ? values[i] : 0;
+    }
   }
 
   @Override

@@ -98,9 +98,9 @@ public final class SparseMatrix {
     return rows;
   }
 
-  /** Number of segments. Each has a row's weights in one block. They are ordered by block. */
-  int segments() {
-    return starts.length - 1;
+  /** Number of blocks. Segment {@code block * rows + row} has a row's weights in one block. */
+  public int blocks() {
+    return (starts.length - 1) / rows;
   }
 
   int row(int segment) {

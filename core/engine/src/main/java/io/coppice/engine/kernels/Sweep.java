@@ -34,8 +34,8 @@ public record Sweep(int rows, int runLength, int inPitch, int outPitch, int outP
    *
    * @param bias null for none
    */
-  void fill(float[] out, int origin, int maps, float[] bias) {
-    for (int map = 0; map < maps; map++) {
+  void fill(float[] out, int origin, Range maps, float[] bias) {
+    for (int map = maps.from(); map < maps.to(); map++) {
       for (int y = 0; y < rows; y++) {
         int o = origin + map * outPlane + y * outPitch;
         Arrays.fill(out, o, o + Kernels.withSlack(runLength), bias == null ? 0 : bias[map]);

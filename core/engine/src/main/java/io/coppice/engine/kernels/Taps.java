@@ -55,7 +55,7 @@ public final class Taps {
     return values;
   }
 
-  int maps() {
+  public int maps() {
     return maps;
   }
 

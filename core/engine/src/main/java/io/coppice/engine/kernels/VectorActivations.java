@@ -4,8 +4,60 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorOperators;
 
-/** Activation and pooling kernels on the Vector API. */
+/** Element-wise and pooling kernels on the Vector API. */
 interface VectorActivations extends VectorRuns {
+
+  @Override
+  default void combine(
+      float u,
+      float[] a,
+      int p,
+      float v,
+      float[] b,
+      int q,
+      float centre,
+      float shift,
+      float[] out,
+      int o,
+      int length) {
+    int i = 0;
+    for (; i < S.loopBound(length); i += L) {
+      FloatVector second = FloatVector.fromArray(S, b, q + i).sub(centre).mul(v);
+      FloatVector.fromArray(S, a, p + i).mul(u).add(second).add(shift).intoArray(out, o + i);
+    }
+    for (; i < length; i++) {
+      out[o + i] = u * a[p + i] + v * (b[q + i] - centre) + shift;
+    }
+  }
+
+  @Override
+  default float centredDot(
+      float[] a, int p, float aCentre, float[] b, int q, float bCentre, int length) {
+    FloatVector sums = FloatVector.zero(S);
+    int i = 0;
+    for (; i < S.loopBound(length); i += L) {
+      FloatVector second = FloatVector.fromArray(S, b, q + i).sub(bCentre);
+      sums = FloatVector.fromArray(S, a, p + i).sub(aCentre).fma(second, sums);
+    }
+    float sum = Lanes.sum(Lanes.fold(sums));
+    for (; i < length; i++) {
+      sum += (a[p + i] - aCentre) * (b[q + i] - bCentre);
+    }
+    return sum;
+  }
+
+  @Override
+  default void mask(float[] values, boolean[] isActive, int from, int length) {
+    int i = from;
+    for (; i < from + S.loopBound(length); i += L) {
+      FloatVector.zero(S)
+          .blend(FloatVector.fromArray(S, values, i), VectorMask.fromArray(S, isActive, i))
+          .intoArray(values, i);
+    }
+    for (; i < from + length; i++) {
+      values[i] = isActive[i] ? values[i] : 0;
+    }
+  }
 
   /** Compares and blends, because min and max spend most of their time on NaN and minus zero. */
   @Override

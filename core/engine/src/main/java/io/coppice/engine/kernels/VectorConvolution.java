@@ -11,16 +11,23 @@ interface VectorConvolution extends VectorRuns {
   /** Tile after tile, so that a block's input stays in the first-level cache for all maps. */
   @Override
   default void correlate(
-      Taps taps, float[] bias, float[] in, int inOrigin, float[] out, int outOrigin, Sweep rows) {
+      Taps taps,
+      float[] bias,
+      float[] in,
+      int inOrigin,
+      float[] out,
+      int outOrigin,
+      Sweep rows,
+      Range maps) {
     Sweep sweep = rows.merged(SHORT_RUN);
-    sweep.fill(out, outOrigin, taps.maps(), bias);
+    sweep.fill(out, outOrigin, maps, bias);
     for (int y = 0; y < sweep.rows(); y++) {
       int p = inOrigin + y * sweep.inPitch();
       int o = outOrigin + y * sweep.outPitch();
       for (int i = 0; i < sweep.runLength(); i += TILE * L) {
         int length = Math.min(sweep.runLength() - i, TILE * L);
         for (int block = 0; block < taps.blocks(); block++) {
-          for (int map = 0; map < taps.maps(); map++) {
+          for (int map = maps.from(); map < maps.to(); map++) {
             addRuns(
                 taps.offsets(),
                 taps.values(),
@@ -46,9 +53,10 @@ interface VectorConvolution extends VectorRuns {
       float[] outGradient,
       int outOrigin,
       Sweep sweep,
+      Range maps,
       float[] gradient) {
     float[] lanes = new float[4 * L];
-    for (int map = 0; map < taps.maps(); map++) {
+    for (int map = maps.from(); map < maps.to(); map++) {
       int g = outOrigin + map * sweep.outPlane();
       for (int k = taps.start(map); k < taps.end(map); k += 4) {
         fourGradients(taps, k, taps.end(map) - 1, in, inOrigin, outGradient, g, sweep, lanes);

@@ -25,13 +25,15 @@ interface VectorLinear extends VectorRuns {
   int HL = H.length();
 
   @Override
-  default void multiply(SparseMatrix m, float[] bias, float[] x, float[] y, int batch) {
+  default void multiply(SparseMatrix m, float[] bias, float[] x, float[] y, int batch, Range rows) {
     checkArgument(batch == 1 || batch % 4 == 0, "A batch is 1 or a multiple of 4, not %d.", batch);
-    for (int row = 0; row < m.rows(); row++) {
+    for (int row = rows.from(); row < rows.to(); row++) {
       Arrays.fill(y, row * batch, (row + 1) * batch, bias[row]);
     }
-    for (int segment = 0; segment < m.segments(); segment++) {
-      multiply(m, segment, x, y, batch);
+    for (int block = 0; block < m.blocks(); block++) {
+      for (int row = rows.from(); row < rows.to(); row++) {
+        multiply(m, block * m.rows() + row, x, y, batch);
+      }
     }
   }
 
@@ -212,8 +214,9 @@ interface VectorLinear extends VectorRuns {
       float[] xGradient,
       int batch,
       float rate,
-      float[] squares) {
-    for (int segment = 0; segment < m.segments(); segment++) {
+      float[] squares,
+      Range blocks) {
+    for (int segment = blocks.from() * m.rows(); segment < blocks.to() * m.rows(); segment++) {
       if (isZero(yGradient, m.row(segment) * batch, batch)) {
         continue;
       }

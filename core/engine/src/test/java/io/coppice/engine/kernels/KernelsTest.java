@@ -40,9 +40,14 @@ class KernelsTest {
     Convolution c = new Convolution(new Random(seed), maps, channels, rows, run, inStep);
     float[] bias = withBias ? c.draw(maps) : null;
     float[] expected = c.canaries();
-    scalar.correlate(c.taps, bias, c.in, c.inOrigin, expected, c.outOrigin, c.sweep);
+    scalar.correlate(
+        c.taps, bias, c.in, c.inOrigin, expected, c.outOrigin, c.sweep, new Range(0, maps));
     float[] actual = c.canaries();
-    kernels.correlate(c.taps, bias, c.in, c.inOrigin, actual, c.outOrigin, c.sweep);
+    // Backwards, so that writing into the next map would show.
+    for (int map = maps - 1; map >= 0; map--) {
+      kernels.correlate(
+          c.taps, bias, c.in, c.inOrigin, actual, c.outOrigin, c.sweep, new Range(map, map + 1));
+    }
     for (int map = 0; map < maps; map++) {
       for (int y = 0; y < rows; y++) {
         int from = c.outOrigin + map * c.sweep.outPlane() + y * c.sweep.outPitch();
@@ -76,7 +81,14 @@ class KernelsTest {
         c.taps.values().length,
         (on, gradient) ->
             on.correlateGradient(
-                c.taps, c.in, c.inOrigin, outGradient, c.outOrigin, c.sweep, gradient));
+                c.taps,
+                c.in,
+                c.inOrigin,
+                outGradient,
+                c.outOrigin,
+                c.sweep,
+                new Range(0, maps),
+                gradient));
   }
 
   @Property(tries = 100, seed = "9")
@@ -152,7 +164,7 @@ class KernelsTest {
     float[] yGradient = draw(random, rows * batch);
 
     System.arraycopy(weights, 0, matrix.values(), 0, weights.length);
-    compare(rows * batch, (on, y) -> on.multiply(matrix, bias, x, y, batch));
+    compare(rows * batch, (on, y) -> on.multiply(matrix, bias, x, y, batch, new Range(0, rows)));
     float[][] moved = new float[2][];
     float[][] squares = new float[2][active.length];
     compare(
@@ -160,7 +172,15 @@ class KernelsTest {
         (on, to) -> {
           System.arraycopy(weights, 0, matrix.values(), 0, weights.length);
           int which = on == kernels ? 0 : 1;
-          on.backward(matrix, x, yGradient, isFirst ? null : to, batch, 0.5f, squares[which]);
+          on.backward(
+              matrix,
+              x,
+              yGradient,
+              isFirst ? null : to,
+              batch,
+              0.5f,
+              squares[which],
+              new Range(0, matrix.blocks()));
           moved[which] = matrix.values().clone();
         });
     assertThat(unsigned(moved[0])).isEqualTo(unsigned(moved[1]));
@@ -171,7 +191,7 @@ class KernelsTest {
   void matrixFindsItsWeights() {
     int[] active = IntStream.range(0, 40 * 900).filter(i -> i % 3 != 1).toArray();
     SparseMatrix matrix = SparseMatrix.inBlocks(40, 900, active, 64);
-    assertThat(matrix.segments()).isGreaterThan(40);
+    assertThat(matrix.blocks()).isGreaterThan(1);
     for (int k = 0; k < active.length; k++) {
       assertThat(active[matrix.ranks()[k]]).isEqualTo(matrix.indices()[k]);
       assertThat(matrix.indices()[k] % 900).isEqualTo(matrix.columns()[k]);
@@ -197,6 +217,18 @@ class KernelsTest {
     kernels.clip(rows, new Rows(actual, 0, pitch), 2, length, -1, 1);
     assertThat(actual).isEqualTo(expected);
     compare(length, (on, to) -> on.clipGradient(in, p, byOut, q, to, 0, length, -1, 1));
+  }
+
+  @Property(tries = 100, seed = "10")
+  void elementWiseKernels(@ForAll @IntRange(min = 1, max = 100) int length, @ForAll long seed) {
+    Random random = new Random(seed);
+    float[] a = draw(random, 3 + length);
+    float[] b = draw(random, 5 + length);
+    boolean[] isActive = new boolean[2 + length];
+    random.ints(length, 0, isActive.length).forEach(i -> isActive[i] = true);
+    compare(1 + length, (on, to) -> on.combine(2, a, 3, -3, b, 5, 1, 7, to, 1, length));
+    compare(1, (on, to) -> to[0] = on.centredDot(a, 3, 1, b, 5, -2, length));
+    compare(2 + length, (on, to) -> on.mask(to, isActive, 2, length));
   }
 
   @Property(tries = 200, seed = "7")
@@ -239,7 +271,8 @@ class KernelsTest {
     assumeFalse(kernels instanceof ScalarKernels, "plain loops take any batch");
     SparseMatrix matrix = SparseMatrix.inOneBlock(1, 1, new int[] {0});
     float[] values = new float[64];
-    assertThatThrownBy(() -> kernels.multiply(matrix, new float[1], values, values, batch))
+    assertThatThrownBy(
+            () -> kernels.multiply(matrix, new float[1], values, values, batch, new Range(0, 1)))
         .hasMessageStartingWith("A batch is 1 or a multiple of 4, not ");
   }
 

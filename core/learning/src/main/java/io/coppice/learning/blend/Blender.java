@@ -362,9 +362,7 @@ public final class Blender {
   }
 
   private double[] answers(Predictor predictor, Dataset rows) {
-    try (predictor) {
-      return answers(predictor.outputs(rows));
-    }
+    return answers(predictor.outputs(rows));
   }
 
   private double[] answers(float[] logits) {

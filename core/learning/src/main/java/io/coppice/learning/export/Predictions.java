@@ -109,17 +109,16 @@ public final class Predictions {
     favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
     int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
-    try (Predictor predictor = model.predictor(batch)) {
-      for (int i = 0; i < inputs.size(); i++) {
-        int at = i % batch;
-        if (at == 0) {
-          predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
-          predictor.compute();
-        }
-        values[i] = values(predictor, at, inputs.target());
-        predicted[i] = thresholds.answer(values[i], predictor.predicted(at));
-        favoured[i] = predictor.favoured(at);
+    Predictor predictor = model.predictor(batch);
+    for (int i = 0; i < inputs.size(); i++) {
+      int at = i % batch;
+      if (at == 0) {
+        predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
+        predictor.compute();
       }
+      values[i] = values(predictor, at, inputs.target());
+      predicted[i] = thresholds.answer(values[i], predictor.predicted(at));
+      favoured[i] = predictor.favoured(at);
     }
   }
 

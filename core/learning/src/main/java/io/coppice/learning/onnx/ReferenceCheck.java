@@ -83,10 +83,9 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     int samples = arrays.read("inputs").numbers().length / stack.input().size();
     double[] inputs = find(arrays, "inputs", (long) samples * stack.input().size());
     float[] logits = new float[samples * stack.output().size()];
-    try (Network engine = Network.forInference(stack, samples, KernelPolicy.DEFAULT)) {
-      engine.load(parameters, Mask.full(stack.layout()));
-      engine.infer(floats(inputs, 0, inputs.length), logits);
-    }
+    Network engine = Network.forInference(stack, samples, KernelPolicy.of(stack));
+    engine.load(parameters, Mask.full(stack.layout()));
+    engine.infer(floats(inputs, 0, inputs.length), logits);
     float[] results = network.results(logits);
     double[] expected = find(arrays, "logits", results.length);
     return difference(results, expected, 0);
@@ -119,7 +118,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     float[] logits = new float[batch * classes];
     float[] gradient = new float[logits.length];
     float[] losses = new float[steps];
-    Network engine = Network.forTraining(stack, batch, KernelPolicy.DEFAULT);
+    Network engine = Network.forTraining(stack, batch, KernelPolicy.of(stack));
     engine.load(parameters, Mask.full(stack.layout()));
     for (int step = 0; step < steps; step++) {
       float[] classesOfBatch = floats(labels, step * batch, batch);

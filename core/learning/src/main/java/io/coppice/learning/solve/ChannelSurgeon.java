@@ -66,14 +66,13 @@ public final class ChannelSurgeon implements Solver {
     List<Gram> grams =
         convolutions.stream().map(layer -> new Gram(layer.read().length + 1)).toList();
     double[] open = new double[errors.length()];
-    try (ForwardPass pass = new ForwardPass(stack, parameters, mask)) {
-      for (int image = 0; image < images.size(); image++) {
-        pass.run(images, image);
-        errors.add(pass, open);
-        for (int l = 0; l < grams.size(); l++) {
-          Units.Layer layer = convolutions.get(l);
-          addPositions(grams.get(l), pass.input(layer.name()), layer.read().length);
-        }
+    ForwardPass pass = new ForwardPass(stack, parameters, mask);
+    for (int image = 0; image < images.size(); image++) {
+      pass.run(images, image);
+      errors.add(pass, open);
+      for (int l = 0; l < grams.size(); l++) {
+        Units.Layer layer = convolutions.get(l);
+        addPositions(grams.get(l), pass.input(layer.name()), layer.read().length);
       }
     }
     DoubleBuffer sums = DoubleBuffer.allocate(length());

@@ -7,7 +7,7 @@ import io.coppice.engine.Network;
 import io.coppice.engine.nn.LayerStack;
 
 /** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */
-final class ForwardPass implements AutoCloseable {
+final class ForwardPass {
 
   private final Network network;
   private final int width;
@@ -15,7 +15,7 @@ final class ForwardPass implements AutoCloseable {
   private final float[] logits;
 
   ForwardPass(LayerStack stack, float[] parameters, Mask mask) {
-    network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
+    network = Network.forInference(stack, 1, KernelPolicy.of(stack));
     network.load(parameters, mask);
     width = stack.input().width();
     image = new float[stack.input().size()];
@@ -46,10 +46,5 @@ final class ForwardPass implements AutoCloseable {
   /** What the last average pooling has read. */
   float[] beforePooling() {
     return network.beforePooling();
-  }
-
-  @Override
-  public void close() {
-    network.close();
   }
 }

@@ -90,16 +90,15 @@ public final class LinearDiscriminant implements Solver {
     Gram gram = new Gram(features);
     CompactStack compact = CompactStack.of(stack, mask);
     int[] kept = keptFeatures(compact);
-    try (ForwardPass pass =
-        new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask())) {
-      for (int image = 0; image < images.size(); image++) {
-        int at = start(images.label(image));
-        sums[at]++;
-        pass.run(images, image);
-        add(pass.input(weight.layer()), kept, gram, sums, at + 1);
-        pass.runMirrored();
-        add(pass.input(weight.layer()), kept, gram, sums, at + 1 + features);
-      }
+    ForwardPass pass =
+        new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask());
+    for (int image = 0; image < images.size(); image++) {
+      int at = start(images.label(image));
+      sums[at]++;
+      pass.run(images, image);
+      add(pass.input(weight.layer()), kept, gram, sums, at + 1);
+      pass.runMirrored();
+      add(pass.input(weight.layer()), kept, gram, sums, at + 1 + features);
     }
     gram.write(DoubleBuffer.wrap(sums));
     return sums;

@@ -132,11 +132,10 @@ public record NoveltyDetector(
     int[] used = usedFeatures(compact.stack(), left);
     ParameterTensor weight = weight(compact.stack());
     double[] distances = new double[Math.min(MAX_PHOTOS, photos.size())];
-    try (ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask())) {
-      for (int i = 0; i < distances.length; i++) {
-        pass.run(photos, (int) ((long) i * photos.size() / distances.length));
-        distances[i] = distance(pass.input(weight.layer()), used);
-      }
+    ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask());
+    for (int i = 0; i < distances.length; i++) {
+      pass.run(photos, (int) ((long) i * photos.size() / distances.length));
+      distances[i] = distance(pass.input(weight.layer()), used);
     }
     Arrays.sort(distances);
     double found =

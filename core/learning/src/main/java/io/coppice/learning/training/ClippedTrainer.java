@@ -26,7 +26,8 @@ public final class ClippedTrainer {
    * @param batchSize samples per step, at least 1
    */
   public ClippedTrainer(Architecture architecture, Loss loss, int batchSize) {
-    network = Network.forTraining(architecture.stack(), batchSize, KernelPolicy.DEFAULT);
+    network =
+        Network.forTraining(architecture.stack(), batchSize, KernelPolicy.of(architecture.stack()));
     batch = new LabelledBatch(architecture, network, loss);
   }
 

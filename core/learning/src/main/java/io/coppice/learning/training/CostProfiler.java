@@ -9,6 +9,7 @@ import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.engine.CpuClock;
+import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
@@ -32,7 +33,8 @@ import org.slf4j.LoggerFactory;
  * not depend on its weights. The first call with a mask is not timed, since it prepares what later
  * rounds reuse.
  *
- * <p><b>Which clock.</b> The processor time of the calling thread ({@link CpuClock}).
+ * <p><b>Which clock.</b> Processor time, divided among the cores that work together ({@link
+ * CpuClock}).
  *
  * <p><b>The fit.</b> Every sweep times all masks in a new order. A mask's least time counts,
  * because disturbances only add time. A layer's time per weight is the median of the slopes between
@@ -53,8 +55,8 @@ public record CostProfiler(
   /** Density of every layer whose cost is not being measured. */
   static final double BASE_DENSITY = 0.02;
 
-  /** Densities to which a layer is raised. */
-  static final List<Double> DENSITIES = List.of(0.1, 0.2, 0.3, 0.4);
+  /** Densities to which a layer is raised, as shares of the highest at which it is sparse. */
+  static final List<Double> DENSITIES = List.of(0.2, 0.4, 0.6, 0.8);
 
   private static final Logger LOG = LoggerFactory.getLogger(CostProfiler.class);
 
@@ -290,7 +292,8 @@ public record CostProfiler(
       List<Timed> all = new ArrayList<>();
       all.add(new Timed(-1, Mask.of(layout, base)));
       for (int l = 0; l < base.size(); l++) {
-        for (double density : DENSITIES) {
+        for (double share : DENSITIES) {
+          double density = share * KernelPolicy.of(architecture.stack()).sparseUpTo();
           List<BitSet> raised = new ArrayList<>(base);
           raised.set(l, RandomMask.ofLayer(layout.prunable().get(l).size(), density, random));
           all.add(new Timed(l, Mask.of(layout, raised)));

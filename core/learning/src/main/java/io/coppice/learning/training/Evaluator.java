@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /** Measures answers and loss of a model under a mask. Not thread-safe. */
-public final class Evaluator implements AutoCloseable {
+public final class Evaluator {
 
   private static final int MAX_SAMPLES = 100;
 
@@ -69,10 +69,5 @@ public final class Evaluator implements AutoCloseable {
       lossSum += batch.lossSum();
     }
     return new Evaluation(sheet.metrics(), lossSum / all.length, all.length);
-  }
-
-  @Override
-  public void close() {
-    fitting.close();
   }
 }

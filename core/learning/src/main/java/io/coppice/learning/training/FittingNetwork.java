@@ -15,12 +15,16 @@ import java.util.Optional;
  * A network that is as small as the mask allows. If a mask cuts whole units, the tensors really
  * shrink, because small dense ones are faster than large ones with zeros. Not thread-safe.
  */
-final class FittingNetwork implements AutoCloseable {
+final class FittingNetwork {
 
   private final Architecture architecture;
   private final Loss loss;
   private final int batchSize;
   private final boolean training;
+
+  /** That of the whole network, so that cutting units does not take ND4J away. */
+  private final KernelPolicy policy;
+
   private Mask mask;
 
   /** What the mask leaves; empty if it cuts no units. */
@@ -40,14 +44,15 @@ final class FittingNetwork implements AutoCloseable {
     this.loss = loss;
     this.batchSize = batchSize;
     this.training = training;
+    this.policy = KernelPolicy.of(architecture.stack());
     create(architecture.stack());
   }
 
   private void create(LayerStack stack) {
     network =
         training
-            ? Network.forTraining(stack, batchSize, KernelPolicy.DEFAULT)
-            : Network.forInference(stack, batchSize, KernelPolicy.DEFAULT);
+            ? Network.forTraining(stack, batchSize, policy)
+            : Network.forInference(stack, batchSize, policy);
     batch = new LabelledBatch(architecture, network, loss);
   }
 
@@ -63,12 +68,12 @@ final class FittingNetwork implements AutoCloseable {
         wanted.layout().equals(architecture.layout()), "The mask belongs to another model.");
     if (!wanted.equals(mask)) {
       // Sparse layers skip cut units by themselves.
-      fitting = CompactStack.of(architecture.stack(), wanted, KernelPolicy.DEFAULT.crossover());
+      fitting = CompactStack.of(architecture.stack(), wanted, policy.sparseUpTo());
       mask = wanted;
     }
     Optional<CompactStack> needed = whole ? Optional.empty() : fitting;
     if (!needed.equals(used)) {
-      network.close();
+
       create(needed.map(CompactStack::stack).orElse(architecture.stack()));
       used = needed;
     }
@@ -98,10 +103,5 @@ final class FittingNetwork implements AutoCloseable {
   /** The network's batch. */
   LabelledBatch batch() {
     return batch;
-  }
-
-  @Override
-  public void close() {
-    network.close();
   }
 }

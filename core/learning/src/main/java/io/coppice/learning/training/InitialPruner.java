@@ -108,7 +108,8 @@ public final class InitialPruner {
     this.config = config;
     this.layout = architecture.layout();
     this.network =
-        Network.forTraining(architecture.stack(), config.batchSize(), KernelPolicy.DEFAULT);
+        Network.forTraining(
+            architecture.stack(), config.batchSize(), KernelPolicy.of(architecture.stack()));
     this.batch = new LabelledBatch(architecture, network, loss);
   }
 

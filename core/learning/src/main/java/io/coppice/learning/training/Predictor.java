@@ -16,7 +16,7 @@ import java.util.Objects;
  * Classifies images with a trained model, batch by batch. Reading and computing are separate, so
  * that each can be timed. Not thread-safe.
  */
-public final class Predictor implements AutoCloseable {
+public final class Predictor {
 
   private final Architecture architecture;
   private final Loss loss;
@@ -41,15 +41,12 @@ public final class Predictor implements AutoCloseable {
   public Predictor(Architecture architecture, Loss loss, float[] parameters, Mask mask, int batch) {
     this.architecture = architecture;
     this.loss = loss;
-    this.network = Network.forInference(architecture.stack(), batch, KernelPolicy.DEFAULT);
+    // A single answer should not wait for ND4J to load.
+    KernelPolicy policy = batch == 1 ? KernelPolicy.DEFAULT : KernelPolicy.of(architecture.stack());
+    this.network = Network.forInference(architecture.stack(), batch, policy);
     this.images = new float[Math.multiplyExact(batch, architecture.stack().input().size())];
     this.logits = new float[batch * architecture.classes()];
-    try {
-      network.load(parameters, mask);
-    } catch (IllegalArgumentException e) {
-      network.close();
-      throw e;
-    }
+    network.load(parameters, mask);
   }
 
   /** Subtracts these {@link Loss#offsets} for probabilities and predicted classes. */
@@ -189,13 +186,5 @@ public final class Predictor implements AutoCloseable {
   private int at(int sample) {
     Objects.checkIndex(sample, samples);
     return sample * architecture.classes();
-  }
-
-  @Override
-  public void close() {
-    network.close();
-    if (own != null) {
-      own.close();
-    }
   }
 }

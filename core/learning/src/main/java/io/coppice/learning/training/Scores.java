@@ -44,9 +44,8 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
    */
   public float[] outputs(float[] model, Mask mask) {
     int batch = Evaluator.batchSize(network.stack());
-    try (Predictor predictor = new Predictor(network, loss, model, mask, batch)) {
-      return predictor.calibrated(offsets).outputs(samples);
-    }
+    Predictor predictor = new Predictor(network, loss, model, mask, batch);
+    return predictor.calibrated(offsets).outputs(samples);
   }
 
   /** The score of {@link #outputs}; NaN if the samples do not define it. */

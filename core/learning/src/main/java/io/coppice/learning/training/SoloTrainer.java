@@ -86,10 +86,9 @@ public record SoloTrainer(
 
   /** The mean loss of a model; infinite if it is no number. */
   private double loss(float[] model, Dataset samples) {
-    try (Evaluator evaluator = new Evaluator(network, loss)) {
-      double found = evaluator.evaluate(model, mask, samples).meanLoss();
-      return Double.isNaN(found) ? Double.POSITIVE_INFINITY : found;
-    }
+    Evaluator evaluator = new Evaluator(network, loss);
+    double found = evaluator.evaluate(model, mask, samples).meanLoss();
+    return Double.isNaN(found) ? Double.POSITIVE_INFINITY : found;
   }
 
   /** The parameters after a trial's plan on all samples, or the trial's own if that goes wrong. */

@@ -283,22 +283,21 @@ class CFileTest {
             classes.isEmpty() ? "best ? \"?\" : \"a number\"" : "net_classes[best]"));
     List<String> lines = compileAndRun("main.c");
 
-    try (Predictor engine =
+    Predictor engine =
         new Predictor(model.architecture(), model.loss(), model.parameters(), model.mask(), 1)
-            .calibrated(model.offsets())) {
-      engine.read(prepared);
-      engine.compute();
-      assertThat(lines)
-          .hasSize(1 + outputs)
-          .startsWith(classes.isEmpty() ? "a number" : classes.get(engine.predicted(0)));
-      for (int o = 0; o < outputs; o++) {
-        float logit =
-            engine.logit(0, o)
-                - (model.offsets().isEmpty() ? 0 : model.offsets().get(o).floatValue());
-        double expected = model.data().target().map(t -> t.number(logit)).orElse((double) logit);
-        assertThat((double) Float.intBitsToFloat(Integer.parseUnsignedInt(lines.get(1 + o), 16)))
-            .isCloseTo(expected, within(2e-5 * (1 + Math.abs(expected))));
-      }
+            .calibrated(model.offsets());
+    engine.read(prepared);
+    engine.compute();
+    assertThat(lines)
+        .hasSize(1 + outputs)
+        .startsWith(classes.isEmpty() ? "a number" : classes.get(engine.predicted(0)));
+    for (int o = 0; o < outputs; o++) {
+      float logit =
+          engine.logit(0, o)
+              - (model.offsets().isEmpty() ? 0 : model.offsets().get(o).floatValue());
+      double expected = model.data().target().map(t -> t.number(logit)).orElse((double) logit);
+      assertThat((double) Float.intBitsToFloat(Integer.parseUnsignedInt(lines.get(1 + o), 16)))
+          .isCloseTo(expected, within(2e-5 * (1 + Math.abs(expected))));
     }
   }
 

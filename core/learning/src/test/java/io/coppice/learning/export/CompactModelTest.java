@@ -225,10 +225,9 @@ class CompactModelTest {
   static float[] logits(TrainedModel model) {
     LayerStack stack = model.architecture().stack();
     float[] logits = new float[stack.output().size()];
-    try (Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT)) {
-      network.load(model.parameters(), model.mask());
-      network.infer(sample(stack), logits);
-    }
+    Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
+    network.load(model.parameters(), model.mask());
+    network.infer(sample(stack), logits);
     return logits;
   }
 

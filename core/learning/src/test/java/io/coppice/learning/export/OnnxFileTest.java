@@ -104,10 +104,9 @@ class OnnxFileTest {
     }
     int outputs = stack.output().size();
     float[] ours = new float[batch * outputs];
-    try (Network network = Network.forInference(stack, batch, KernelPolicy.DEFAULT)) {
-      network.load(parameters, mask);
-      network.infer(images, ours);
-    }
+    Network network = Network.forInference(stack, batch, KernelPolicy.DEFAULT);
+    network.load(parameters, mask);
+    network.infer(images, ours);
     Shape in = stack.input();
     long[] shape = {batch, in.channels(), in.height(), in.width()};
     try (OnnxTensor tensor = OnnxTensor.createTensor(RUNTIME, FloatBuffer.wrap(images), shape);
@@ -304,10 +303,9 @@ class OnnxFileTest {
             List.of());
     Path file = write(model);
     float[] logits = new float[2 * inputs.size()];
-    try (Network network =
-            Network.forInference(
-                model.architecture().stack(), inputs.size(), KernelPolicy.DEFAULT);
-        OrtSession session = RUNTIME.createSession(file.toString())) {
+    Network network =
+        Network.forInference(model.architecture().stack(), inputs.size(), KernelPolicy.DEFAULT);
+    try (OrtSession session = RUNTIME.createSession(file.toString())) {
       float[] samples = new float[inputs.size() * inputs.sampleSize()];
       for (int i = 0; i < inputs.size(); i++) {
         inputs.copySample(i, samples, i * inputs.sampleSize());
@@ -347,8 +345,8 @@ class OnnxFileTest {
 
     assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
     assertThat(OnnxFile.read(file).offsets()).isEqualTo(offsets);
-    try (OrtSession session = RUNTIME.createSession(file.toString());
-        Predictor ours = OnnxFile.read(file).predictor(1)) {
+    try (OrtSession session = RUNTIME.createSession(file.toString())) {
+      Predictor ours = OnnxFile.read(file).predictor(1);
       for (int i = -10; i <= 10; i++) {
         float[] sample = {i / 5f, -i / 7f, i % 3, i % 2};
         ours.read(sample);
@@ -454,11 +452,9 @@ class OnnxFileTest {
     TrainedModel read = OnnxFile.read(temporary.resolve("model.onnx"));
     assertThat(read.data().target()).contains(new Target(0, 1, unit));
     float[] number = new float[1];
-    try (Network network =
-        Network.forInference(read.architecture().stack(), 1, KernelPolicy.DEFAULT)) {
-      network.load(read.parameters(), read.mask());
-      network.infer(sample, number);
-    }
+    Network network = Network.forInference(read.architecture().stack(), 1, KernelPolicy.DEFAULT);
+    network.load(read.parameters(), read.mask());
+    network.infer(sample, number);
     return number[0];
   }
 

@@ -47,13 +47,12 @@ final class Engine {
       LayerStack stack, float[] parameters, float[] inputs, boolean training) {
     int samples = inputs.length / stack.input().size();
     float[] outputs = new float[samples * stack.output().size()];
-    try (Network network =
+    Network network =
         training
             ? Network.forTraining(stack, samples, KernelPolicy.DEFAULT)
-            : Network.forInference(stack, samples, KernelPolicy.DEFAULT)) {
-      network.load(parameters, Mask.full(stack.layout()));
-      network.forward(inputs, outputs);
-    }
+            : Network.forInference(stack, samples, KernelPolicy.DEFAULT);
+    network.load(parameters, Mask.full(stack.layout()));
+    network.forward(inputs, outputs);
     return outputs;
   }
 }

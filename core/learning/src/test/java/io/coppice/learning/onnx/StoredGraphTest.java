@@ -90,10 +90,9 @@ class StoredGraphTest {
     // With one channel, both orders have the same values.
     float[] image = random(784);
     float[] logits = new float[10];
-    try (Network engine = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT)) {
-      engine.load(network.parameters(), Mask.full(architecture.layout()));
-      engine.infer(image, logits);
-    }
+    Network engine = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT);
+    engine.load(network.parameters(), Mask.full(architecture.layout()));
+    engine.infer(image, logits);
     assertThat(logits).isEqualTo(Engine.classify(network, image));
   }
 

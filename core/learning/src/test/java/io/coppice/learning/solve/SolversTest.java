@@ -49,9 +49,8 @@ class SolversTest {
   }
 
   private static double accuracy(float[] model, Mask mask) {
-    try (Evaluator evaluator = new Evaluator(NETWORK, Loss.SOFTMAX_CROSS_ENTROPY)) {
-      return evaluator.evaluate(model, mask, TEST).accuracy();
-    }
+    Evaluator evaluator = new Evaluator(NETWORK, Loss.SOFTMAX_CROSS_ENTROPY);
+    return evaluator.evaluate(model, mask, TEST).accuracy();
   }
 
   private static Dataset where(IntPredicate label) {
@@ -220,11 +219,10 @@ class SolversTest {
     assertThat(used).hasSizeLessThan(160);
     assertThat(detector.belongsTo(compact.stack(), exported)).isTrue();
     int[] accepted = new int[4];
-    try (ForwardPass pass = new ForwardPass(compact.stack(), exported, compact.mask())) {
-      for (int image = 0; image < TEST.size(); image++) {
-        pass.run(TEST, image);
-        accepted[TEST.label(image)] += detector.isKnown(pass.input("head"), used) ? 1 : 0;
-      }
+    ForwardPass pass = new ForwardPass(compact.stack(), exported, compact.mask());
+    for (int image = 0; image < TEST.size(); image++) {
+      pass.run(TEST, image);
+      accepted[TEST.label(image)] += detector.isKnown(pass.input("head"), used) ? 1 : 0;
     }
     assertThat(accepted[0] + accepted[1]).as("of 100 known images").isGreaterThan(85);
     assertThat(accepted[3]).as("of 50 upright stripes").isLessThan(5);

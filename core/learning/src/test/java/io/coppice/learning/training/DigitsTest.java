@@ -35,17 +35,16 @@ class DigitsTest {
     Mask mask = MagnitudePruning.prune(Mask.full(lenet.layout()), model, 0.7);
     BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
     LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
-    try (Evaluator evaluator = new Evaluator(lenet, loss)) {
-      Evaluation before = evaluator.evaluate(model, mask, test);
-      for (int round = 0; round < 160; round++) {
-        int[] indices = batches.indices(round, STEPS, BATCH);
-        LocalUpdate update = trainer.train(train, indices, STEPS, model, mask, learningRate, null);
-        mask.scatterAdd(update.activeDelta(), model);
-      }
-      Evaluation after = evaluator.evaluate(model, mask, test);
-      assertThat(before.accuracy()).isLessThan(0.3);
-      assertThat(after.accuracy()).isGreaterThan(0.9);
-      assertThat(after.meanLoss()).isLessThan(before.meanLoss() / 3);
+    Evaluator evaluator = new Evaluator(lenet, loss);
+    Evaluation before = evaluator.evaluate(model, mask, test);
+    for (int round = 0; round < 160; round++) {
+      int[] indices = batches.indices(round, STEPS, BATCH);
+      LocalUpdate update = trainer.train(train, indices, STEPS, model, mask, learningRate, null);
+      mask.scatterAdd(update.activeDelta(), model);
     }
+    Evaluation after = evaluator.evaluate(model, mask, test);
+    assertThat(before.accuracy()).isLessThan(0.3);
+    assertThat(after.accuracy()).isGreaterThan(0.9);
+    assertThat(after.meanLoss()).isLessThan(before.meanLoss() / 3);
   }
 }

@@ -23,20 +23,19 @@ class EvaluatorTest {
   @Test
   void everyImageCountsOnceForAnyBatchSize() {
     Dataset data = Stripes.images(237, 3);
-    try (Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
-      Evaluation whole = evaluator.evaluate(model, mask, data);
-      double correct = 0;
-      double loss = 0;
-      for (int i = 0; i < data.size(); i++) {
-        Evaluation one = evaluator.evaluate(model, mask, data.subset(new int[] {i}));
-        assertThat(one.samples()).isEqualTo(1);
-        correct += one.accuracy();
-        loss += one.meanLoss();
-      }
-      assertThat(whole.samples()).isEqualTo(237);
-      assertThat(whole.accuracy()).isCloseTo(correct / 237, within(1e-12));
-      assertThat(whole.meanLoss()).isCloseTo(loss / 237, within(1e-6));
+    Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY);
+    Evaluation whole = evaluator.evaluate(model, mask, data);
+    double correct = 0;
+    double loss = 0;
+    for (int i = 0; i < data.size(); i++) {
+      Evaluation one = evaluator.evaluate(model, mask, data.subset(new int[] {i}));
+      assertThat(one.samples()).isEqualTo(1);
+      correct += one.accuracy();
+      loss += one.meanLoss();
     }
+    assertThat(whole.samples()).isEqualTo(237);
+    assertThat(whole.accuracy()).isCloseTo(correct / 237, within(1e-12));
+    assertThat(whole.meanLoss()).isCloseTo(loss / 237, within(1e-6));
   }
 
   @Test
@@ -46,13 +45,12 @@ class EvaluatorTest {
     float[] biased = new float[model.length];
     biased[model.length - 2] = 1;
     long ones = IntStream.range(0, 150).filter(i -> data.label(i) == 1).count();
-    try (Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
-      Evaluation evaluation = evaluator.evaluate(biased, mask, data);
-      assertThat(evaluation.accuracy()).isEqualTo(ones / 150.0);
-      double rest = Math.log(2 + Math.E);
-      assertThat(evaluation.meanLoss())
-          .isCloseTo((ones * (rest - 1) + (150 - ones) * rest) / 150, within(1e-7));
-    }
+    Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY);
+    Evaluation evaluation = evaluator.evaluate(biased, mask, data);
+    assertThat(evaluation.accuracy()).isEqualTo(ones / 150.0);
+    double rest = Math.log(2 + Math.E);
+    assertThat(evaluation.meanLoss())
+        .isCloseTo((ones * (rest - 1) + (150 - ones) * rest) / 150, within(1e-7));
   }
 
   @Test
@@ -72,12 +70,11 @@ class EvaluatorTest {
 
   @Test
   void rejectsInputThatDoesNotFit() {
-    try (Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
-      assertThatThrownBy(
-              () -> evaluator.evaluate(model, mask, Stripes.images(3, 3).subset(new int[0])))
-          .hasMessage("There are no images to evaluate the model with.");
-      assertThatThrownBy(() -> evaluator.evaluate(new float[7], mask, Stripes.images(3, 3)))
-          .hasMessageEndingWith("parameters, not 7.");
-    }
+    Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY);
+    assertThatThrownBy(
+            () -> evaluator.evaluate(model, mask, Stripes.images(3, 3).subset(new int[0])))
+        .hasMessage("There are no images to evaluate the model with.");
+    assertThatThrownBy(() -> evaluator.evaluate(new float[7], mask, Stripes.images(3, 3)))
+        .hasMessageEndingWith("parameters, not 7.");
   }
 }

@@ -58,13 +58,12 @@ class FittingNetworkTest {
     LocalUpdate whole = trainer.train(data, samples, STEPS, model, mask, RATE, all);
     assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
     assertSame(small.activeDelta(), whole.activeDelta(), mask, units, active);
-    try (Evaluator evaluator = new Evaluator(architecture, loss)) {
-      Evaluation ofSmall = evaluator.evaluate(model, mask, data);
-      mask.zeroPruned(model);
-      Evaluation ofWhole = evaluator.evaluate(model, Mask.full(layout), data);
-      assertThat(ofSmall.meanLoss()).isCloseTo(ofWhole.meanLoss(), within(1e-5));
-      assertThat(ofSmall.metrics()).isEqualTo(ofWhole.metrics());
-    }
+    Evaluator evaluator = new Evaluator(architecture, loss);
+    Evaluation ofSmall = evaluator.evaluate(model, mask, data);
+    mask.zeroPruned(model);
+    Evaluation ofWhole = evaluator.evaluate(model, Mask.full(layout), data);
+    assertThat(ofSmall.meanLoss()).isCloseTo(ofWhole.meanLoss(), within(1e-5));
+    assertThat(ofSmall.metrics()).isEqualTo(ofWhole.metrics());
   }
 
   private static BitSet someUnits(Units units) {

@@ -135,12 +135,11 @@ class LocalTrainerTest {
   @Test
   void measuresTheLossBeforeEachStep() {
     LocalTrainer trainer = new LocalTrainer(lenet, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
-    try (Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY)) {
-      int[] first = Arrays.copyOf(indices, BATCH);
-      LocalUpdate update = trainer.train(data, first, 1, model, mask, RATE, null);
-      assertThat(update.meanLoss())
-          .isCloseTo(evaluator.evaluate(model, mask, data.subset(first)).meanLoss(), within(1e-6));
-    }
+    Evaluator evaluator = new Evaluator(lenet, Loss.SOFTMAX_CROSS_ENTROPY);
+    int[] first = Arrays.copyOf(indices, BATCH);
+    LocalUpdate update = trainer.train(data, first, 1, model, mask, RATE, null);
+    assertThat(update.meanLoss())
+        .isCloseTo(evaluator.evaluate(model, mask, data.subset(first)).meanLoss(), within(1e-6));
   }
 
   @Test

@@ -31,22 +31,21 @@ class PredictorTest {
   @Test
   void predictsTheClassWithTheHighestLogit() {
     for (Loss loss : List.of(Loss.SOFTMAX_CROSS_ENTROPY, Loss.BCE_WITH_LOGITS)) {
-      try (Predictor predictor = predictor(loss, IMAGES)) {
-        predictor.read(data, 0, IMAGES);
-        predictor.compute();
-        for (int i = 0; i < IMAGES; i++) {
-          int predicted = predictor.predicted(i);
-          double sum = 0;
-          for (int c = 0; c < Stripes.CLASSES; c++) {
-            assertThat(predictor.logit(i, c)).isLessThanOrEqualTo(predictor.logit(i, predicted));
-            sum += predictor.probability(i, c);
-          }
-          if (loss == Loss.SOFTMAX_CROSS_ENTROPY) {
-            assertThat(sum).isCloseTo(1, within(1e-9));
-          } else {
-            assertThat(predictor.probability(i, predicted))
-                .isCloseTo(1 / (1 + Math.exp(-predictor.logit(i, predicted))), within(1e-9));
-          }
+      Predictor predictor = predictor(loss, IMAGES);
+      predictor.read(data, 0, IMAGES);
+      predictor.compute();
+      for (int i = 0; i < IMAGES; i++) {
+        int predicted = predictor.predicted(i);
+        double sum = 0;
+        for (int c = 0; c < Stripes.CLASSES; c++) {
+          assertThat(predictor.logit(i, c)).isLessThanOrEqualTo(predictor.logit(i, predicted));
+          sum += predictor.probability(i, c);
+        }
+        if (loss == Loss.SOFTMAX_CROSS_ENTROPY) {
+          assertThat(sum).isCloseTo(1, within(1e-9));
+        } else {
+          assertThat(predictor.probability(i, predicted))
+              .isCloseTo(1 / (1 + Math.exp(-predictor.logit(i, predicted))), within(1e-9));
         }
       }
     }
@@ -55,28 +54,24 @@ class PredictorTest {
   @Test
   void firstOfEqualLogitsWins() {
     float[] nothing = new float[model.length];
-    try (Predictor predictor =
-        new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, third, 1)) {
-      predictor.read(data, 0, 1);
-      predictor.compute();
-      assertThat(predictor.predicted(0)).isZero();
-    }
+    Predictor predictor = new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, third, 1);
+    predictor.read(data, 0, 1);
+    predictor.compute();
+    assertThat(predictor.predicted(0)).isZero();
   }
 
   @Test
   void rejectsInputThatDoesNotFit() {
     Dataset larger =
         Dataset.ofBytes(new Dataset.Shape(1, 13, 12, 3), new byte[13 * 12], new int[1]);
-    try (Predictor predictor = predictor(Loss.SOFTMAX_CROSS_ENTROPY, BATCH)) {
-      assertThatThrownBy(() -> predictor.read(larger, 0, 1))
-          .hasMessage(
-              "The network takes images of 1 x 12 x 12 (channels, rows, columns), but the data set"
-                  + " has images of 1 x 13 x 12.");
-      predictor.read(data, 0, 2);
-      predictor.compute();
-      assertThatThrownBy(() -> predictor.predicted(2))
-          .isInstanceOf(IndexOutOfBoundsException.class);
-    }
+    Predictor predictor = predictor(Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
+    assertThatThrownBy(() -> predictor.read(larger, 0, 1))
+        .hasMessage(
+            "The network takes images of 1 x 12 x 12 (channels, rows, columns), but the data set"
+                + " has images of 1 x 13 x 12.");
+    predictor.read(data, 0, 2);
+    predictor.compute();
+    assertThatThrownBy(() -> predictor.predicted(2)).isInstanceOf(IndexOutOfBoundsException.class);
     assertThatThrownBy(
             () -> new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, new float[7], third, 1))
         .hasMessageEndingWith("parameters, not 7.");

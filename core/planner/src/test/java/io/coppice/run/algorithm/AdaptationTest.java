@@ -129,49 +129,47 @@ class AdaptationTest {
     Optimiser optimiser = new Optimiser(run);
     Mask mask = policy.initialMask(run, parameters);
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
-    try (Evaluator evaluator = new Evaluator(run.architecture(), run.loss())) {
-      for (int round = 0; round <= run.lastRound(); round++) {
-        float[] mean = new float[mask.activeParameters()];
-        for (int agent = 0; agent < AGENTS; agent++) {
-          int[] samples =
-              new BatchSequence(parts[agent].length, seed, "agent-" + agent)
-                  .indices(round, steps, batch);
-          float[] delta =
-              trainer
-                  .train(
-                      data.subset(parts[agent]),
-                      samples,
-                      steps,
-                      parameters,
-                      mask,
-                      run.learningRate(round),
-                      null)
-                  .activeDelta();
-          IntStream.range(0, mean.length).forEach(i -> mean[i] += delta[i] / AGENTS);
-        }
-        float[] before = parameters.clone();
-        float[] delta = new float[before.length];
-        optimiser.use(mask);
-        mask.scatterAdd(mean, delta);
-        optimiser.step(mean);
-        mask.scatterAdd(mean, parameters);
-        if (run.newMaskAfter(round)) {
-          mask =
-              decider
-                  .decide(
-                      new RoundOutcome(
-                          run, run.cost(), round, mask, before, delta, parameters, null))
-                  .mask();
-        }
+    Evaluator evaluator = new Evaluator(run.architecture(), run.loss());
+    for (int round = 0; round <= run.lastRound(); round++) {
+      float[] mean = new float[mask.activeParameters()];
+      for (int agent = 0; agent < AGENTS; agent++) {
+        int[] samples =
+            new BatchSequence(parts[agent].length, seed, "agent-" + agent)
+                .indices(round, steps, batch);
+        float[] delta =
+            trainer
+                .train(
+                    data.subset(parts[agent]),
+                    samples,
+                    steps,
+                    parameters,
+                    mask,
+                    run.learningRate(round),
+                    null)
+                .activeDelta();
+        IntStream.range(0, mean.length).forEach(i -> mean[i] += delta[i] / AGENTS);
       }
-      double accuracy =
-          evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
-      return new Trained(
-          run,
-          new RunModel(0, null, mask, parameters),
-          accuracy,
-          UnitPruning.cost(run.architecture(), mask));
+      float[] before = parameters.clone();
+      float[] delta = new float[before.length];
+      optimiser.use(mask);
+      mask.scatterAdd(mean, delta);
+      optimiser.step(mean);
+      mask.scatterAdd(mean, parameters);
+      if (run.newMaskAfter(round)) {
+        mask =
+            decider
+                .decide(
+                    new RoundOutcome(run, run.cost(), round, mask, before, delta, parameters, null))
+                .mask();
+      }
     }
+    double accuracy =
+        evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
+    return new Trained(
+        run,
+        new RunModel(0, null, mask, parameters),
+        accuracy,
+        UnitPruning.cost(run.architecture(), mask));
   }
 
   /** As large as the run takes them. */

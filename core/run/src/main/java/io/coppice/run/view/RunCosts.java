@@ -137,9 +137,10 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;
     long further = Math.max(0, run.mostValues() - run.layout().size());
     long bytes = 4 * MB + 16 * batch * activations + further * perParameter;
+    int perConvolutionWeight = run.hasLayers() ? 40 : 28;
     for (ParameterTensor tensor : run.layout().tensors()) {
       List<Integer> shape = tensor.shape();
-      bytes += tensor.size() * (perParameter + (shape.size() > 2 ? 28 : 0));
+      bytes += tensor.size() * (perParameter + (shape.size() > 2 ? perConvolutionWeight : 0));
       if (shape.size() == 2) { // importance keeps the inputs and gradients of a whole round
         bytes += run.samplesPerRound() * (4L * shape.getLast() + 12L * shape.getFirst());
       }

@@ -637,17 +637,16 @@ public record ModelCard(
    * later.
    */
   private double secondsPerAnswer() {
-    try (Predictor predictor = CompactModel.of(model).predictor(1)) {
-      predictor.read(new float[model.architecture().stack().input().size()]);
-      long fastest = Long.MAX_VALUE;
-      long end = System.nanoTime() + TIMED.toNanos();
-      for (int done = 0; done < 1000 && (done < 2 || System.nanoTime() < end); done++) {
-        long start = System.nanoTime();
-        predictor.compute();
-        fastest = Math.min(fastest, System.nanoTime() - start);
-      }
-      return fastest / 1e9;
+    Predictor predictor = CompactModel.of(model).predictor(1);
+    predictor.read(new float[model.architecture().stack().input().size()]);
+    long fastest = Long.MAX_VALUE;
+    long end = System.nanoTime() + TIMED.toNanos();
+    for (int done = 0; done < 1000 && (done < 2 || System.nanoTime() < end); done++) {
+      long start = System.nanoTime();
+      predictor.compute();
+      fastest = Math.min(fastest, System.nanoTime() - start);
     }
+    return fastest / 1e9;
   }
 
   /** Writes the card next to the model's existing file, and returns the path of its HTML page. */

@@ -67,7 +67,8 @@ public final class LabelCheck {
     }
     RunModel model = TrainedModels.best(log, view);
     List<String> classes = run.dataSpec().classes();
-    try (Evaluator evaluator = run.evaluator()) {
+    try {
+      Evaluator evaluator = run.evaluator();
       Dataset fitted = agreed.preprocessToTrain(data);
       Metrics own =
           evaluator

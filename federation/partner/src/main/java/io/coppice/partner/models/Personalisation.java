@@ -295,9 +295,8 @@ public record Personalisation(
 
   private static float[] outputs(TrainedModel model, Dataset samples) {
     int batch = Evaluator.batchSize(model.architecture().stack());
-    try (Predictor predictor = model.predictor(batch)) {
-      return predictor.outputs(samples);
-    }
+    Predictor predictor = model.predictor(batch);
+    return predictor.outputs(samples);
   }
 
   private static Personalisation keep(TrainedModel common, Own alone, Skipped why, Tested tested) {
