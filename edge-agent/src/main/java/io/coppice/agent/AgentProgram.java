@@ -91,6 +91,8 @@ public final class AgentProgram extends Program {
   @Option(names = "--slots", paramLabel = "DIR")
   private Path slots;
 
+  @Mixin private ThreadsOption threads;
+
   private Optional<AgentSlot> slot = Optional.empty();
   private AgentIdentity identity;
   private PartnerData own;
@@ -99,6 +101,7 @@ public final class AgentProgram extends Program {
 
   @Override
   protected void prepare(ClusterOptions cluster) {
+    threads.apply();
     LogKeys.checkGivenName("--id", id);
     slot = Optional.ofNullable(slots).map(this::takeSlot);
     String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);

@@ -2,6 +2,7 @@ package io.coppice.console;
 
 import static io.coppice.console.data.SnapshotOptions.isTopic;
 
+import io.coppice.agent.ThreadsOption;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
@@ -46,6 +47,8 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--proxy", paramLabel = "URL")
   private String proxy;
 
+  @Mixin private final ThreadsOption threads = new ThreadsOption();
+
   /** Whether runs need differential privacy. */
   private enum Noise {
     required,
@@ -87,14 +90,15 @@ final class JoinCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
-
+    threads.apply();
     Path file = invitationFile != null ? invitationFile : onlyInvitation();
     Invitation invitation = Invitation.read(file);
     PartnerHome home =
         new PartnerHome(
             invitation.partner(),
             Optional.ofNullable(directory).orElse(workingDirectory.resolve(invitation.partner())));
-    BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
+    BootService service =
+        new BootService(home, System.getProperty("os.name").startsWith("Mac"), threads.arguments());
     if (withdraws) {
       home.withdraw();
       out.printf(

@@ -256,9 +256,11 @@ class LauncherTest {
 
     assertThat(run(coppice + "agent").output.lines())
         .startsWith(home + "/jre/bin/java")
-        .contains(home + "/app/new.jar", "-XX:AOTCache=" + home + "/aot/agent");
-    assertThat(run("COPPICE_CLASSPATH='/my logins/*' " + coppice + "agent").output.lines())
-        .contains(home + "/app/new.jar:/my logins/*");
+        .contains(
+            home + "/app/new.jar:" + home + "/more/nd4j.jar",
+            "-XX:AOTCache=" + home + "/aot/agent");
+    assertThat(run("COPPICE_CLASSPATH='/my logins/*' " + coppice + "keeper").output.lines())
+        .contains(home + "/app/new.jar:" + home + "/more/nd4j.jar:/my logins/*");
     for (String command : List.of("run list", "predict", "aggregator")) {
       assertThat(run(coppice + command).output.lines())
           .startsWith(home + "/jre/bin/java")

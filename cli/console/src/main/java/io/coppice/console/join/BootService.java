@@ -11,8 +11,10 @@ import java.util.stream.Stream;
 /**
  * Starts a partner's {@code coppice join} at boot, as the user who installs it: with systemd on
  * Linux, and with launchd on macOS.
+ *
+ * @param options further arguments of the command, which the partner's directory does not remember
  */
-public record BootService(PartnerHome home, boolean isMac) {
+public record BootService(PartnerHome home, boolean isMac, List<String> options) {
 
   private static final String UNIT =
       """
@@ -64,7 +66,7 @@ public record BootService(PartnerHome home, boolean isMac) {
   /** The service's file. Data and proxy are in the partner's directory, so it has no password. */
   String text() {
     String user = System.getProperty("user.name");
-    Stream<String> words =
+    Stream<String> command =
         Stream.of(
             "/usr/bin/env",
             "JAVA_HOME=" + System.getProperty("java.home"),
@@ -74,6 +76,7 @@ public record BootService(PartnerHome home, boolean isMac) {
             "join",
             directory() + "/" + PartnerHome.INVITATION,
             "--dir=" + directory());
+    Stream<String> words = Stream.concat(command, options.stream());
     return isMac
         ? PLIST.formatted(
             xml(name()),
