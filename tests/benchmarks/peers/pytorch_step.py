@@ -1,16 +1,11 @@
-#!/usr/bin/env python3
-"""Times dense networks in PyTorch on one thread, to compare with tests/benchmarks/run ModelBenchmark.
+"""Coppice's networks in PyTorch, on one thread, for the benchmarks that compare the two.
 
-The networks and their initial values are those of Coppice (core/engine/.../nn/Networks.java). A step is plain SGD with 20
-images (zero_grad, forward, loss, backward, optimizer.step); inference is one image without gradients. Figures are CPU
-time, the median of all runs. Needs Python 3.9 and PyTorch 1.13 or newer with an optimised BLAS.
+Layers and initial values are those of core/engine/.../nn/Networks.java.
 """
 
 import argparse
 import os
 import platform
-import statistics
-import time
 
 # torch.set_num_threads does not reach a BLAS with threads of its own; the libraries read these when they are loaded.
 for variable in ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS"):
@@ -20,8 +15,6 @@ import torch  # noqa: E402
 from torch import nn  # noqa: E402
 
 BATCH = 20
-WARM_UPS = 10
-REPEATS = 50
 
 
 def linear(inputs, outputs, slope=None, mode="fan_in"):
@@ -46,11 +39,6 @@ def conv2(classes=62, units=(32, 64, 2048)):
         nn.ReLU(),
         linear(third, classes, 0, "fan_out"),
     )
-
-
-def conv2_cut():
-    """What policy units leaves at a twentieth of the cost."""
-    return conv2(units=(16, 16, 282))
 
 
 def lenet5():
@@ -101,13 +89,19 @@ def vgg11():
     )
 
 
+def resnet18():
+    import torchvision  # the other networks do without
+
+    return torchvision.models.resnet18(num_classes=10)
+
+
 # Name: how the network is built, the shape of an image, the number of classes, whether the loss is binary
 # cross-entropy on one-hot targets (else softmax cross-entropy on labels), and the learning rate.
 NETWORKS = {
     "conv2": (conv2, (1, 28, 28), 62, True, 0.05),
-    "conv2 cut": (conv2_cut, (1, 28, 28), 62, True, 0.05),
     "lenet5": (lenet5, (1, 28, 28), 10, False, 0.1),
     "mlp": (mlp, (1, 28, 28), 10, False, 0.1),
+    "resnet18": (resnet18, (3, 96, 96), 10, False, 0.01),
     "vgg11": (vgg11, (3, 32, 32), 10, True, 0.1),
 }
 
@@ -130,17 +124,8 @@ def positive(text):
     return number
 
 
-def millis(work):
-    """The median of the process's CPU time, so that no helping thread goes uncounted."""
-    taken = []
-    for _ in range(WARM_UPS + REPEATS):
-        start = time.process_time()
-        work()
-        taken.append((time.process_time() - start) * 1e3)
-    return statistics.median(taken[WARM_UPS:])
-
-
-def measure(network):
+def training_step(network):
+    """Returns a function that takes a step of plain SGD on a batch of random images."""
     build, shape, classes, binary, rate = NETWORKS[network]
     torch.manual_seed(0)
     model = build()
@@ -155,21 +140,5 @@ def measure(network):
         loss(model(images), targets).backward()
         optimizer.step()
 
-    def infer_one():
-        with torch.no_grad():
-            model(images[:1])
-
-    return millis(step), millis(infer_one)
-
-
-def main():
     torch.set_num_threads(1)
-    print(f"PyTorch {torch.__version__} on {cpu_name()}, one thread, median CPU milliseconds\n")
-    print(f"{'network':10} {'step':>10} {'infer one':>10}")
-    for network in NETWORKS:
-        step, infer_one = measure(network)
-        print(f"{network:10} {step:10.2f} {infer_one:10.2f}")
-
-
-if __name__ == "__main__":
-    main()
+    return step
