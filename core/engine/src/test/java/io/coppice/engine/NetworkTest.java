@@ -141,12 +141,16 @@ class NetworkTest {
     check(stack, 7, random, () -> random.nextInt(3) - 1, new double[] {0.2});
   }
 
+  /**
+   * It needs two filters. Normalisation cancels the shortcut's weight if there is only one, so its
+   * gradient would be mostly rounding error.
+   */
   @Property(tries = 20, seed = "8")
   void residualNetworkMatchesTheReference(
       @ForAll @IntRange(min = 1, max = 3) int channels,
       @ForAll @IntRange(min = 7, max = 16) int height,
       @ForAll @IntRange(min = 7, max = 16) int width,
-      @ForAll @IntRange(min = 1, max = 9) int filters,
+      @ForAll @IntRange(min = 2, max = 9) int filters,
       @ForAll @IntRange(min = 1, max = 2) int stride,
       @ForAll @IntRange(min = 5, max = 21) int batch,
       @ForAll long seed) {
