@@ -49,9 +49,13 @@ def connect(address, shares):
     with socket.socket() as probe:
         while probe.connect_ex((host, int(port))):
             time.sleep(POLL_SECONDS)
+    threads = []
     for share in shares:
         options = {"server_address": address, "client": Client(share, CLIENTS).to_client()}
-        threading.Thread(target=flwr.client.start_client, kwargs=options).start()
+        threads.append(threading.Thread(target=flwr.client.start_client, kwargs=options))
+        threads[-1].start()
+    for thread in threads:
+        thread.join()  # once this function returns, Python refuses the clients' futures
 
 
 def node(address, certificate):
