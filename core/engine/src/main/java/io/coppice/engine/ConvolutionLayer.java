@@ -36,7 +36,7 @@ final class ConvolutionLayer extends WeightedLayer {
   @Override
   boolean isWide() {
     boolean prefersPatches = isTraining() && gradientDensity < 0.25 && window.outputs() < 128;
-    return shortestSide() >= 32 && !prefersPatches;
+    return shorterSide() >= 32 && uses() >= 8 && !prefersPatches;
   }
 
   @Override

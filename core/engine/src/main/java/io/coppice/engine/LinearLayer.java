@@ -41,7 +41,7 @@ final class LinearLayer extends WeightedLayer {
   /** With a smaller batch, copying the weights takes longer than ND4J saves. */
   @Override
   boolean isWide() {
-    return shortestSide() >= 48;
+    return shorterSide() >= 48 && uses() >= 48;
   }
 
   @Override

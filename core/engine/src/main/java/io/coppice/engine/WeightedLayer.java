@@ -99,9 +99,9 @@ abstract class WeightedLayer extends Layer {
     return builder.policy().isNative(window, isWide(), density);
   }
 
-  /** The shortest side of the matrices that the layer multiplies. */
-  final int shortestSide() {
-    return Math.min(uses(), Math.min(window.outputs(), window.weightsAnOutput()));
+  /** The shorter side of the matrix of weights. */
+  final int shorterSide() {
+    return Math.min(window.outputs(), window.weightsAnOutput());
   }
 
   /** Whether its matrices are so large that ND4J beats our own dense kernels. */
