@@ -69,9 +69,9 @@ def plot(results, file):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("networks", nargs="+", help="built-in networks or ONNX files")
-    parser.add_argument("--densities", nargs="+", type=float, default=[0.02, 0.1, 0.19, 0.21, 0.3, 0.5, 1])
+    parser.add_argument("--densities", nargs="+", type=float, default=[0.02, 0.1, 0.19, 0.3, 1])
     parser.add_argument("--threads", nargs="+", type=pytorch_step.positive, default=[1, 2])
-    parser.add_argument("--turns", type=pytorch_step.positive, default=4)
+    parser.add_argument("--turns", type=pytorch_step.positive, default=5)
     parser.add_argument("--importance", action="store_true", help="Coppice also collects all gradients, as for PruneFL")
     parser.add_argument("--plot", metavar="FILE.svg")
     options = parser.parse_args()
