@@ -185,7 +185,7 @@ public final class NoiseDefaults {
 
     // Choose these values only once, because further retraining inherits them.
     if (isTable || (wasTable && earlier.continuesFrom().isEmpty())) {
-      String gentle = "budgets may leave few people";
+      String gentle = "few people may have privacy budget left";
       draft.choose(TABLE_DP_SGD);
       draft.choose(ROUNDS, 25, gentle);
       draft.choose(SERVER_LEARNING_RATE, 0.005, gentle);

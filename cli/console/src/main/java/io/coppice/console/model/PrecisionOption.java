@@ -82,7 +82,7 @@ final class PrecisionOption {
             && sizeLimit.holds(sizeLimit.rounded(card.model()))
         ? Optional.of(
             Diagnostic.warning(
-                "over-budget",
+                "over-size-limit",
                 "This file does not fit %s; without %s, it would.",
                 sizeLimit.options(),
                 sizeLimit.holds(card.model()) ? "--full-size" : "--float"))

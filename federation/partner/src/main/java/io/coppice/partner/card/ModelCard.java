@@ -184,7 +184,7 @@ public record ModelCard(
     if (sizeLimit.isSet() && !sizeLimit.holds(sizeLimit.rounded(model))) {
       warn(
           Diagnostic.warning(
-              "over-budget",
+              "over-size-limit",
               "This model does not fit %s, because it is from before the last pruning.",
               sizeLimit.options()));
     }

@@ -182,7 +182,7 @@ final class FinishedRuns {
     String kept = "You keep model %s, although it does not fit %s.";
     store
         .bestBeyond(series, sizeLimit)
-        .ifPresent(name -> say.warning("over-budget", kept, name, sizeLimit.options()));
+        .ifPresent(name -> say.warning("over-size-limit", kept, name, sizeLimit.options()));
   }
 
   private Assessment.Level assess(RunView view) {

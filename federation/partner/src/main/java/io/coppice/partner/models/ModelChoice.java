@@ -89,7 +89,7 @@ record ModelChoice(
       say.accept(
           Diagnostic.warningOrInfo(
               price.isPresent(),
-              "smaller-budget",
+              "lower-size-limit",
               "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
                   .formatted(best.orElseThrow(), sizeLimit.options(), name, price.orElse(""))));
     }
