@@ -12,7 +12,9 @@ import java.util.stream.IntStream;
 public final class StepTime {
 
   private static final int MORE_STEPS = 3;
-  private static final long NANOS = 200_000_000L;
+
+  /** Long enough for Java to compile the kernels, which are far slower until then. */
+  private static final long NANOS = 750_000_000L;
 
   private StepTime() {}
 
