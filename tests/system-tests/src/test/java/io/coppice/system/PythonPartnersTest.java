@@ -155,7 +155,7 @@ class PythonPartnersTest {
     assertThat(figures).extracting(RoundEvaluated::getRound).containsExactly(-1, 0, 2, 4, 5);
     MetricsSummary verdict = new MetricsSummary(run, figures.getLast());
     assertThat(verdict.score()).isGreaterThan(0.8);
-    assertThat(verdict.recall().orElseThrow()).matches("\\d+ % of 0, \\d+ % of 1");
+    assertThat(verdict.recall().orElseThrow()).matches("\\d+ % of class 0, \\d+ % of class 1");
   }
 
   @Test

@@ -65,7 +65,8 @@ class MetricsSummaryTest {
     MetricsSummary verdict = new MetricsSummary(CLASSES, evaluated(CLASSES, EVEN));
     assertThat(verdict.withBaseline())
         .isEqualTo("accuracy 0.9100, loss 0.2500 (majority-class baseline: accuracy 0.4000)");
-    assertThat(verdict.recall()).contains("90 % of cat, 85 % of dog, 100 % of gnu");
+    assertThat(verdict.recall())
+        .contains("90 % of class cat, 85 % of class dog, 100 % of class gnu");
     assertThat(verdict.scoreName()).isEqualTo("accuracy");
     assertThat(json(verdict).at("/largestClassShare").asDouble()).isEqualTo(0.4);
   }
@@ -127,7 +128,7 @@ class MetricsSummaryTest {
     TrainingRun defined = new Overrides().set("model.file=" + WEIGHTS).complete().build();
     TrainingPlan run = TrainingPlan.of(defined, 0);
     assertThat(new MetricsSummary(run, evaluated(run, EVEN)).recall())
-        .contains("90 % of 0, 85 % of 1, 100 % of 2");
+        .contains("90 % of class 0, 85 % of class 1, 100 % of class 2");
     assertThat(new MetricsSummary(run, evaluated(run, NUMBERS)))
         .hasToString("mean absolute error 16,428, R² 0.9600, loss 0.2500");
     assertThat(json(new MetricsSummary(run, evaluated(run, NUMBERS))).get("unit").asText())

@@ -141,14 +141,14 @@ public final class MetricsSummary {
   }
 
   /**
-   * The recall of each class, such as {@code 99 % of healthy, 69 % of ill}; empty if there are
-   * many.
+   * The recall of each class, such as {@code 99 % of class healthy, 69 % of class ill}; empty if
+   * there are many.
    */
   public Optional<String> recall() {
     return answers instanceof ClassMetrics classes && classes.samples().size() <= MAX_CLASSES
         ? Optional.of(
             IntStream.range(0, classes.samples().size())
-                .mapToObj(label -> recall(classes.recall(label)) + " of " + name(label))
+                .mapToObj(label -> recall(classes.recall(label)) + " of class " + name(label))
                 .collect(Collectors.joining(", ")))
         : Optional.empty();
   }
