@@ -53,7 +53,7 @@ public final class DataSettings {
           "data.ignored",
           "a list of names",
           "none",
-          "Columns of a table that no agent uses; only for people");
+          "Lists the columns that no agent uses, for information only. To leave a column out, use ignore in data.yaml");
   public static final Setting<String> INTERVAL =
       of("data.interval", "a number above 0", "unknown", "Time between a window's rows");
   public static final Setting<String> LEFT_OUT =
@@ -61,7 +61,7 @@ public final class DataSettings {
               "data.left-out",
               "a number from 0 to below 1",
               String.valueOf(DataSpec.DEFAULT_LEFT_OUT),
-              "An agent does not take part if it cannot use a larger share of its samples. Private runs have the default limit, or none if this is higher")
+              "Largest share of unusable samples with which an agent still takes part. In a private run, a lower value than the default has no effect, and a higher one turns the check off")
           .otherwise(run -> String.valueOf(DataSpec.DEFAULT_LEFT_OUT));
   public static final Setting<String> PICTURE_SIZE =
       of(

@@ -303,14 +303,14 @@ public final class Settings {
           "privacy.epsilon",
           EPSILONS.orNone(),
           "none",
-          "Noise protects single records (differential privacy): 8 is usual, 1 is strict");
+          "Noise protects single records (differential privacy): 3.5 is usual, 1 is strict, and 8 spends the whole default privacy budget");
 
   public static final Setting<Double> STATISTICS_EPSILON =
       addOptional(
           "privacy.statistics-epsilon",
           EPSILONS,
           "set with --data",
-          "The part of your epsilon that histograms have spent; privacy.epsilon keeps the rest");
+          "Epsilon of the histograms before training. Coppice sets it, and lowers privacy.epsilon so that both together fit the epsilon that you chose");
 
   public static final Setting<Boolean> NOISELESS_TRAINING =
       addFixed(
@@ -339,7 +339,7 @@ public final class Settings {
       addDependent(
           "privacy.quorum",
           atLeast(MIN_PARTNERS),
-          "all partners; two thirds with privacy.epsilon",
+          "all partners; with privacy.epsilon two thirds, or half if only some run a keeper",
           "Partners whose agents must contribute to a round",
           Settings::quorum);
 
@@ -380,8 +380,9 @@ public final class Settings {
           "training.learning-rate-decay",
           FRACTION,
           "0.980227",
-          "Factor on the step size from one round to the next; by default steps shrink to 0.005 (images: by at most 0.98),"
-              + " or stay as they are if the first layer is linear or unknown, and there are no ramps",
+          "Multiplies the learning rate after each round. By default, the rate falls to 0.005 if"
+              + " the network starts with a convolution or ramps, and is otherwise constant. For"
+              + " images, it falls by at most 2 % per round",
           Settings::learningRateDecay);
 
   public static final Setting<Double> WEIGHT_DECAY =
@@ -483,7 +484,7 @@ public final class Settings {
           "pruning.reconfigure-every",
           atLeast(1),
           25,
-          "Rounds between two mask decisions of prunefl; units cuts at once with 1, and ignores other values");
+          "Rounds between two mask decisions of prunefl. With the policy units, 1 prunes in the first three rounds, and other values have no effect");
 
   public static final Setting<Double> MAX_DECREASE =
       addFixed(
@@ -509,7 +510,7 @@ public final class Settings {
                   "pruning.density",
                   FRACTION,
                   "none",
-                  "Share of the weights that pruning aims to keep, such as 0.3; with prunefl, max-density moves there by the last round")
+                  "Share of the weights that pruning aims to keep, such as 0.3. With prunefl, the limit on the density moves from pruning.max-density to this value by the last round")
               .in("pruning.targetDensity"));
 
   public static final Setting<Double> SHARE =
@@ -651,7 +652,7 @@ public final class Settings {
           "training.long-sums",
           choice(LongSums.values()),
           "take",
-          "Whether a sum that is far longer than those before is skipped; skip-later accepts the first sum, and may accept the first under a new mask (docs/log-format.md). Private runs skip by default",
+          "Whether to skip a round's sum if its norm is far above the earlier ones, as after a poisoned update; skip-later accepts the first sum, and may accept the first under a new mask (docs/log-format.md). Private runs skip by default",
           Settings::defaultLongSums);
 
   public static final Setting<Integer> CHECKPOINT_EVERY =
