@@ -29,6 +29,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -93,6 +94,7 @@ class DemoLogTest {
             directory, run);
 
     Path bundle = exportedRunEqualsTheOneInTheLog();
+    namesAChangedUpdate(bundle);
     reportsErrorsInOneSentence(bundle);
 
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
@@ -108,6 +110,9 @@ class DemoLogTest {
           .assertPrinted(audit.out());
       ShownOutput.in("docs/docker.md", "is verified")
           .varying("digits")
+          .assertPrinted(usual + audit.out());
+      ShownOutput.in("README.md", "$ docker compose up")
+          .varying("run-1  | ", "Watch the run in a browser: http://localhost:8085", "digits")
           .assertPrinted(usual + audit.out());
       ShownOutput.in("docs/kubernetes.md", "is verified")
           .varying("digits")
@@ -214,6 +219,26 @@ class DemoLogTest {
     assertThat(JSON.readTree(document.out()).get("holds").asBoolean()).isFalse();
     assertThat(document.exitCode()).isOne();
     return bundle;
+  }
+
+  private void namesAChangedUpdate(Path bundle) throws IOException {
+    Path copy = temporary.resolve("changed");
+    assertThat(audit("export", run, "--bundle", bundle, "--out", copy).exitCode()).isZero();
+    Path updates;
+    try (Stream<Path> files = Files.list(copy)) {
+      updates =
+          files
+              .filter(file -> file.getFileName().toString().startsWith("updates-"))
+              .max(Comparator.comparingLong(file -> file.toFile().length()))
+              .orElseThrow();
+    }
+    byte[] bytes = Files.readAllBytes(updates);
+    bytes[12_000] ^= 1; // after the file's header, among the first shard's values
+    Files.write(updates, bytes);
+
+    CommandRun changed = audit("verify", "--bundle", copy);
+    ShownOutput.in("README.md", "NOT verified").varying("digits").assertPrinted(changed.err());
+    assertThat(changed.exitCode()).isOne();
   }
 
   private void exportsAreModelsOfTheRun(Path bundle) throws IOException {
@@ -331,6 +356,9 @@ class DemoLogTest {
         .anyMatch(line -> line.contains("RoundClosed"))
         .allMatch(line -> line.contains(" round 1, "))
         .noneMatch(line -> line.contains(" round 1, agent id agent-0,"));
+
+    String withoutTimes = tail("updates", "masks").out().replaceAll("(?m)^\\S+", "");
+    ShownOutput.in("README.md", "MaskPublished").varying("digits").assertPrinted(withoutTimes);
 
     assertThat(tail("masks", "rounds", "--limit", "3").out().lines()).hasSize(3);
     assertThat(tail("--run", "other").out()).isEmpty();

@@ -131,7 +131,9 @@ class GuidesTest extends CoalitionStory {
   }
 
   private void archive(Guide guide) {
-    operator.shell(guide.next("/mnt/archive", "archive"));
+    ShownOutput.in("docs/operations.md", "Deleted from the log")
+        .varying("/mnt/")
+        .assertPrinted(operator.shell(guide.next("/mnt/archive", "archive")));
     assertThat(operator.shell(guide.next("/mnt/archive", "archive"))).contains("is verified.");
   }
 

@@ -121,7 +121,9 @@ class TenantTest {
         .contains("3 rounds", "Run tenant is verified");
     String workload = succeed("operator", "workload");
     assertThat(workload).contains("0,1,2,3");
-    ShownOutput.in("docs/kafka.md", "sums partitions").varying("demo").assertPrinted(workload);
+    for (String page : List.of("docs/kafka.md", "docs/operations.md")) {
+      ShownOutput.in(page, "sums partitions").varying("demo").assertPrinted(workload);
+    }
     var anonymous = new ConfluentSchemaRegistry(registry, Map.of());
     assertThatThrownBy(() -> anonymous.idOf("coppice.rounds-value", Schema.create(Schema.Type.INT)))
         .hasMessageContaining("may not register it");
