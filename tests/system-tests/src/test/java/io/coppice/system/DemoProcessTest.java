@@ -16,6 +16,7 @@ import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
 import io.coppice.testing.JavaProcess;
+import io.coppice.testing.ShownOutput;
 import io.coppice.testing.SmallMnist;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -129,6 +130,9 @@ class DemoProcessTest {
     CommandRun demo = CommandRun.of(call.toArray(String[]::new));
 
     assertThat(demo.out()).as(demo.toString()).contains("R² of each site on its own test data");
+    ShownOutput.in("docs/data.md", "of each site")
+        .varying("AUC", "north", "blended", "too few samples to tell")
+        .assertPrinted(demo.out());
     JsonNode odd =
         new ObjectMapper()
             .readTree(report.toFile())

@@ -59,7 +59,10 @@ class GuidesTest extends CoalitionStory {
     write(operator.file("newest.csv"), head, rows.subList(510, 560));
     try (Guide guide = new Guide("docs/coalitions.md")) {
       host = operator.type(guide.next("fl.example.org", address));
-      host.await("Ctrl-C ends it");
+      host.await("resumes where it stopped.");
+      ShownOutput.in("docs/coalitions.md", "Partners reach")
+          .varying("fl.example.org")
+          .assertPrinted(host.output());
       operator.shell(guide.next("invite"));
       for (String name : List.of("clinic-c", "clinic-b", "clinic-a")) {
         reader = hospital(name, Map.of());
@@ -72,6 +75,9 @@ class GuidesTest extends CoalitionStory {
         join.answer("no", "yes", "yes"); // no noise, the same words, and consent
       }
       joins.values().forEach(partner -> partner.await("Ready."));
+      ShownOutput.in("docs/coalitions.md", "Call the other partners")
+          .varying("maple river seven lantern acorn")
+          .assertPrinted(joins.get(reader).output());
       reader.shell(guide.next("--write-schema"));
       Files.copy(reader.file("data.yaml"), operator.file("schema.yaml"));
       // These partners are too small to validate, and the later guides need scores.
