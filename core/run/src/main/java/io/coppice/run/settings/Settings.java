@@ -372,7 +372,7 @@ public final class Settings {
           "training.learning-rate",
           ABOVE_ZERO,
           "0.1",
-          "Step size in round 0; by default 0.01 with data.target (0.05 with ramps), 0.02 for fine-tuning; with fedavg-table, batch / 100 up to 0.5 (numbers: 0.1)",
+          "Step size of the agents in round 0. Tables, regression and fine-tuning have their own defaults, from 0.01 to 0.5",
           Settings::learningRate);
 
   public static final Setting<Double> LEARNING_RATE_DECAY =
@@ -405,7 +405,7 @@ public final class Settings {
       addDependent(
           "privacy.range",
           ABOVE_ZERO,
-          "16 x training.learning-rate; 4 x with fedavg-table, 1000 x with privacy.epsilon. An .npz model without noise gets 4, or 64 if its arrays have no names",
+          "16 times training.learning-rate. The factor is 4 with the algorithm fedavg-table, and 1000 with privacy.epsilon. An .npz model without noise gets 4, or 64 if its arrays have no names",
           "Largest change of a weight in a round; larger ones are clipped. In 16 bits it shrinks with the learning rate, except for an .npz model",
           Settings::range);
 
@@ -431,8 +431,7 @@ public final class Settings {
           "training.server-learning-rate",
           ABOVE_ZERO,
           "0.03",
-          "Step size of the server; by default 1 without adam (plain with ramps: 1.5), 0.02 for tiny (colour: 0.015), 0.01"
-              + " for fine-tuning, 0.007 with dpsgd (tabular: 0.02)",
+          "Step size of the server. Without adam, the default is 1, or 1.5 for most tables. The network tiny, fine-tuning and runs with noise get 0.007 to 0.02",
           Settings::serverLearningRate);
 
   public static final Setting<Integer> EVALUATE_EVERY =
