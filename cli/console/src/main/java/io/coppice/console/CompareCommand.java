@@ -17,7 +17,7 @@ final class CompareCommand extends Subcommand {
       names = "--policies",
       paramLabel = "NAME",
       split = ",",
-      defaultValue = "none,prunefl,snip,iterative")
+      defaultValue = "none,prunefl,snip,magnitude")
   private List<String> policies;
 
   @Option(names = "--out", paramLabel = "DIR", defaultValue = "comparison")

@@ -18,7 +18,7 @@ import io.coppice.run.Problem;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.solve.Solve;
-import io.coppice.run.policy.Iterative;
+import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.DataSettings;
@@ -95,7 +95,7 @@ record DefinitionBuilder(RunDraft draft) {
     }
     String other = PruneFl.NAME;
     if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
-      other = Iterative.NAME; // PruneFL's importance scores are not differentially private
+      other = Magnitude.NAME; // PruneFL's importance scores are not differentially private
     }
     return "pruning.policy %s does not use %s; leave it out, or use --pruning %s."
         .formatted(policy, setting, other);

@@ -30,7 +30,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Iterative;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
@@ -249,10 +248,8 @@ public final class TrainingDefaults {
       return;
     }
     String why = "about %d steps in all".formatted(TOTAL_STEPS);
-    boolean prunesSlowly =
-        draft.is(POLICY, PruneFl.NAME)
-            || draft.is(POLICY, Iterative.NAME)
-            || draft.get(MAX_DENSITY).isPresent();
+    boolean prunesSlowly = draft.is(POLICY, PruneFl.NAME) || draft.get(MAX_DENSITY).isPresent();
+
     if (!draft.continues() && !prunesSlowly) {
       int rounds =
           draft.given().get(LOCAL_STEPS).map(steps -> TOTAL_STEPS / steps).orElse(FEW_ROUNDS);

@@ -176,11 +176,11 @@ class OverridesTest {
   @Test
   void patienceMustRunOutBeforeTheLastRound() {
     run("{rounds: 100, evaluation: {patience: 99}}");
-    for (String policy : List.of("iterative, density: 0.1", "units")) {
-      String file = "{rounds: 100, evaluation: {patience: 60}, pruning: {policy: %s}}";
+    for (String policy : List.of("magnitude, density: 0.1", "units")) {
+      String file = "{rounds: 100, evaluation: {patience: 70}, pruning: {policy: %s}}";
       assertThatThrownBy(() -> run(file.formatted(policy)))
           .hasMessageContaining(
-              "evaluation.patience is 60; it must be less than the number of rounds after the last"
+              "evaluation.patience is 70; it must be less than the number of rounds after the last"
                   + " pruning, ");
     }
     assertThatThrownBy(

@@ -160,7 +160,7 @@ class PruningDefaultsTest {
     "rounds=150, magnitude",
     "privacy=false, magnitude",
     "pruning.max-density=0.5, prunefl",
-    "pruning.policy=iterative, iterative"
+    "pruning.policy=snip, snip"
   })
   void aDensityIsEnoughToPruneAnNpzNetwork(String settings, String policy) {
     PruningPolicy pruning =

@@ -26,7 +26,7 @@ final class RandomFile {
   }
 
   private void draw() {
-    String policy = pick("none", "prunefl", "snip", "iterative");
+    String policy = pick("none", "prunefl", "snip", "magnitude");
     int rounds = between(60, 400);
     values.put("rounds", String.valueOf(rounds));
     maybe("run", pick("a", "run-1", "7"));
@@ -71,7 +71,7 @@ final class RandomFile {
       values.put("pruning.max-density", "0." + between(50, 99));
       maybe("pruning.density", "0." + between(10, 49));
     }
-    if (List.of("snip", "iterative").contains(policy)) {
+    if (List.of("snip", "magnitude").contains(policy)) {
       values.put("pruning.density", "0." + between(10, 99));
     }
   }

@@ -2,16 +2,12 @@ package io.coppice.pruning;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
-import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.List;
 
 /**
- * Removes the smallest active weights of every layer. Iterative pruning repeats this step, and a
- * {@link MaskDecision} starts with it.
+ * Removes the smallest active weights of a layer, as the first step of a {@link MaskDecision}.
  *
  * <p>{@code r = trunc(n x fraction)} of a layer's n active weights are offered for removal. Weights
  * strictly below the r-th smallest magnitude, counted from 0, are removed. Ties with it stay, so
@@ -20,30 +16,6 @@ import java.util.List;
 public final class MagnitudePruning {
 
   private MagnitudePruning() {}
-
-  /**
-   * Offers the same fraction of each layer's active weights for removal.
-   *
-   * @param parameters all parameters, in layout order; pruned ones are ignored
-   * @param fraction in [0, 1)
-   * @throws IllegalArgumentException if the fraction is out of range, a layer has no active
-   *     weights, an active weight is NaN, or {@code parameters} has the wrong length
-   */
-  public static Mask prune(Mask mask, float[] parameters, double fraction) {
-    checkFraction(fraction);
-    ParameterLayout layout = mask.layout();
-    checkLength("parameters", parameters, layout);
-    List<BitSet> layers = new ArrayList<>();
-    for (int l = 0; l < layout.prunable().size(); l++) {
-      ParameterTensor weight = layout.prunable().get(l);
-      checkArgument(
-          mask.kept(l) > 0,
-          "Layer %s has no active weights left, so none can be pruned.",
-          weight.layer());
-      layers.add(largest(weight, mask.bits(l), parameters, fraction));
-    }
-    return Mask.of(layout, layers);
-  }
 
   /**
    * The active weights of one layer that stay.

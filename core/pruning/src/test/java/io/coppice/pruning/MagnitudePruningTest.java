@@ -1,10 +1,9 @@
 package io.coppice.pruning;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
@@ -23,28 +22,26 @@ class MagnitudePruningTest {
       hundred[i] = (i % 2 == 0 ? -1 : 1) * (100 - i);
     }
     // In double arithmetic 0.29 x 100 is a little below 29.
-    Mask pruned = MagnitudePruning.prune(Mask.full(layout(100)), hundred, 0.29);
-    assertThat(pruned.kept()).isEqualTo(72);
-    assertThat(pruned.bits(0).nextClearBit(0)).isEqualTo(72);
+    BitSet kept = largest(hundred, 0.29);
+    assertThat(kept.cardinality()).isEqualTo(72);
+    assertThat(kept.nextClearBit(0)).isEqualTo(72);
   }
 
   @Test
   void tiesWithTheThresholdStay() {
     float[] weights = {1, -2, 2, 2, 3, 0};
-    assertThat(MagnitudePruning.prune(Mask.full(layout(6)), weights, 0.5).bits(0))
-        .isEqualTo(BitSet.valueOf(new long[] {0b011110}));
+    assertThat(largest(weights, 0.5)).isEqualTo(BitSet.valueOf(new long[] {0b011110}));
   }
 
   @Test
   void manyZerosStay() {
-    assertThat(MagnitudePruning.prune(Mask.full(layout(4)), new float[] {0, 0, 0, 1}, 0.5).kept())
-        .isEqualTo(4);
+    assertThat(largest(new float[] {0, 0, 0, 1}, 0.5).cardinality()).isEqualTo(4);
   }
 
   @Test
   void ignoresPrunedWeights() {
-    Mask mask = Mask.of(layout(4), List.of(BitSet.valueOf(new long[] {0b1100})));
-    assertThat(MagnitudePruning.prune(mask, new float[] {Float.NaN, 9, 2, 1}, 0.5).bits(0))
+    BitSet active = BitSet.valueOf(new long[] {0b1100});
+    assertThat(MagnitudePruning.largest(tensor(4), active, new float[] {Float.NaN, 9, 2, 1}, 0.5))
         .isEqualTo(BitSet.valueOf(new long[] {0b0100}));
   }
 
@@ -62,21 +59,13 @@ class MagnitudePruningTest {
     assertThat(RadixSelect.select(bits, rank)).isEqualTo(values[rank]);
   }
 
-  @Test
-  void rejectsFractionsOutOfRangeAndEmptyLayers() {
-    Mask full = Mask.full(layout(2));
-    assertThatThrownBy(() -> MagnitudePruning.prune(full, new float[2], 1))
-        .hasMessageContaining("below 1, not 1.0");
-    assertThatThrownBy(() -> MagnitudePruning.prune(full, new float[2], -0.1))
-        .hasMessageContaining("from 0");
-    assertThatThrownBy(() -> MagnitudePruning.prune(full, new float[3], 0.1))
-        .hasMessageContaining("2 parameters, but there are 3");
-    Mask empty = Mask.of(layout(2), List.of(new BitSet()));
-    assertThatThrownBy(() -> MagnitudePruning.prune(empty, new float[2], 0.1))
-        .hasMessage("Layer w has no active weights left, so none can be pruned.");
+  private static BitSet largest(float[] weights, double fraction) {
+    BitSet all = new BitSet();
+    all.set(0, weights.length);
+    return MagnitudePruning.largest(tensor(weights.length), all, weights, fraction);
   }
 
-  private static ParameterLayout layout(int weights) {
-    return ParameterLayout.builder().weight("w", List.of(1, weights)).build();
+  private static ParameterTensor tensor(int weights) {
+    return ParameterLayout.builder().weight("w", List.of(1, weights)).build().prunable().getFirst();
   }
 }

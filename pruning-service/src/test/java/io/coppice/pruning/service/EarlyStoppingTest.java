@@ -31,8 +31,8 @@ class EarlyStoppingTest {
   /** Larger models from before the pruning are better, but not what the run is for. */
   @Test
   void patienceBeginsAfterTheLastPruning() {
-    TrainingRun.Builder draft = Definitions.run("run").setRounds(100);
-    draft.getPruning().setPolicy("iterative");
+    TrainingRun.Builder draft = Definitions.run("run").setRounds(150);
+    draft.getPruning().setPolicy("magnitude"); // prunes in the first 50 rounds
     draft.getEvaluation().setPatience(10);
     TrainingPlan run = TrainingPlan.of(draft.build(), 0);
     EarlyStopping patience = new EarlyStopping(run);

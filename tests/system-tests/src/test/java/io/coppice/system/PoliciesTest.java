@@ -2,14 +2,10 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.DecisionSchedule;
-import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Topic;
@@ -60,10 +56,6 @@ class PoliciesTest {
     return log;
   }
 
-  private static Mask mask(RunLog log, MaskPublished published) {
-    return LogTensors.fromLog(log.run().layout(), published.getLayers());
-  }
-
   @Test
   void snipPrunesOnceAfterTheFirstRound() throws Exception {
     TrainingRun.Builder run = definition("snip", 4);
@@ -88,20 +80,6 @@ class PoliciesTest {
     assertThat(cluster.verify(log.run()).violation().orElseThrow().getMessage())
         .startsWith("masks-")
         .endsWith("The run has no further mask.");
-  }
-
-  @Test
-  void iterativePruningEndsAtItsDensity() throws Exception {
-    TrainingRun.Builder run = definition("iterative", 6);
-    run.getPruning().setTargetDensity(DENSITY);
-    run.getPruning().setDecisions(new DecisionSchedule(1, 2, 5, DecisionUpload.NOTHING));
-    RunLog log = finish(run.build());
-    assertThat(log.masks()).hasSize(4);
-    for (int m = 1; m < log.masks().size(); m++) {
-      assertThat(mask(log, log.masks().get(m)).grownSince(mask(log, log.masks().get(m - 1))))
-          .containsOnly(0);
-    }
-    assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
   }
 
   @Test

@@ -10,7 +10,7 @@ import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
-import io.coppice.pruning.MagnitudePruning;
+import io.coppice.pruning.Lamp;
 import io.coppice.testing.Repository;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -32,7 +32,7 @@ class DigitsTest {
     Dataset test = Datasets.open(DIGITS, Split.TEST);
     Architecture lenet = new Architecture("lenet5", 1, 28, 28, 10);
     float[] model = InitialParameters.of(lenet, 1);
-    Mask mask = MagnitudePruning.prune(Mask.full(lenet.layout()), model, 0.7);
+    Mask mask = Lamp.prune(Mask.full(lenet.layout()), model, 0.3);
     BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
     LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
     Evaluator evaluator = new Evaluator(lenet, loss);

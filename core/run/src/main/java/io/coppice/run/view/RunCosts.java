@@ -4,7 +4,6 @@ import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Iterative;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruneFl;
@@ -113,7 +112,7 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
           isLeast
               ? PruneFl.leastDensity(run, round, before)
               : PruneFl.mostDensity(run, round, before);
-      case Iterative _, Magnitude _, SnipPolicy _ -> {
+      case Magnitude _, SnipPolicy _ -> {
         double kept = Math.min(1, policy.getTargetDensity() / ImportedNetwork.density(settings));
         yield before * Math.pow(kept, 1.0 / run.decisions().count());
       }

@@ -18,7 +18,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalDouble;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -32,7 +31,6 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .extracting(MaskPolicy::name)
         .containsExactly(
-            "iterative",
             "magnitude",
             "none",
             "prunefl",
@@ -41,13 +39,11 @@ class MaskPolicyTest {
             "surgeon",
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
-        .hasMessageStartingWith("There is no pruning policy 'magic'; choose from iterative, ");
+        .hasMessageStartingWith("There is no pruning policy 'magic'; choose from magnitude, ");
   }
 
   @Test
   void schedulesMatchTheAuthors() {
-    assertThat(schedule("iterative", 0.1))
-        .isEqualTo(new DecisionSchedule(25, 25, 500, DecisionUpload.NOTHING));
     assertThat(schedule("snip", 0.1))
         .isEqualTo(new DecisionSchedule(0, 1, 0, DecisionUpload.NOTHING));
     assertThat(schedule("units", null))
@@ -65,28 +61,6 @@ class MaskPolicyTest {
     DecisionRounds decisions = PolicyRun.scheduled(run, PolicyRun.layout(8)).decisions();
     assertThat(IntStream.range(0, 2 * rounds).filter(decisions::contains).boxed().toList())
         .hasToString(expected);
-  }
-
-  @Test
-  void iterativePruningReachesTheDensity() {
-    // A quarter in two prunings is half each: 8, 4, 2.
-    TrainingRun run = PolicyRun.definition("iterative", 0.25).build();
-    run.getPruning().setDecisions(new DecisionSchedule(3, 2, 5, DecisionUpload.NOTHING));
-    TrainingPlan definition = PolicyRun.of(run, PolicyRun.layout(8));
-    float[] parameters = {8, -7, 6, -5, 4, -3, 2, -1};
-    Decider decider = MaskPolicy.named("iterative").begin(definition);
-    assertThat(decider.remembers()).isFalse();
-    PruningDecision first =
-        decider.decide(
-            PolicyRun.round(definition, 3, Mask.full(definition.layout()), parameters, null));
-    assertThat(first.mask().bits(0)).isEqualTo(bits(0b00001111));
-    assertThat(first.decrease()).isEqualTo(0.5);
-    assertThat(first.figures()).isEqualTo(Map.of("pruning", 1.0));
-    parameters[0] = 0;
-    PruningDecision second =
-        decider.decide(PolicyRun.round(definition, 5, first.mask(), parameters, null));
-    assertThat(second.mask().bits(0)).isEqualTo(bits(0b00000110));
-    assertThat(second.figures()).isEqualTo(Map.of("pruning", 2.0));
   }
 
   @ParameterizedTest
@@ -234,7 +208,7 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .filteredOn(MaskPolicy::needsDensity)
         .extracting(MaskPolicy::name)
-        .containsExactly("iterative", "magnitude", "random-sparse", "snip");
+        .containsExactly("magnitude", "random-sparse", "snip");
   }
 
   @Test

@@ -15,11 +15,11 @@ class PolicyChecksTest {
 
   @ParameterizedTest
   @CsvSource({
-    "iterative, 0",
-    "iterative, 1.5",
-    "iterative, 1",
-    "iterative, NaN",
-    "iterative,",
+    "magnitude, 0",
+    "magnitude, 1.5",
+    "magnitude, 1",
+    "magnitude, NaN",
+    "magnitude,",
     "snip, 0",
     "snip, 1.5",
     "snip, -0.1",
@@ -34,21 +34,12 @@ class PolicyChecksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"iterative", "magnitude", "snip"})
+  @ValueSource(strings = {"magnitude", "snip"})
   void rejectsInitialPruning(String policy) {
     TrainingRun.Builder definition = PolicyRun.definition(policy, 0.5);
     definition.setInitialPruning(new InitialPruning(20, 1, 1, 1, 0.5, 0.1, 5, 1000L));
     assertRefused(
         definition, "Policy " + policy + " has no initial pruning; remove pruning.initial.");
-  }
-
-  @Test
-  void rejectsRunsTooShortForTwentyPrunings() {
-    assertRefused(
-        PolicyRun.definition("iterative", 0.1).setRounds(39),
-        "Iterative pruning prunes 20 times in the first half of a run, so the run needs at least"
-            + " 40 rounds, not 39.");
-    assertAccepted(PolicyRun.definition("iterative", 0.1).setRounds(40));
   }
 
   @Test
