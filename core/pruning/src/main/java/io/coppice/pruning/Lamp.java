@@ -31,8 +31,8 @@ public final class Lamp {
    */
   public static Mask prune(Mask mask, float[] parameters, double density) {
     ParameterLayout layout = mask.layout();
-    MagnitudePruning.checkDensity(density);
-    MagnitudePruning.checkLength("parameters", parameters, layout);
+    SmallestWeights.checkDensity(density);
+    SmallestWeights.checkLength("parameters", parameters, layout);
     int[] scores = new int[Arrays.stream(mask.keptPerLayer()).sum()];
     int surplus = scores.length - (int) Math.round(density * layout.prunableSize());
     if (surplus <= 0) {

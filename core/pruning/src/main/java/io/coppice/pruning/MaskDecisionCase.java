@@ -184,10 +184,10 @@ public record MaskDecisionCase(
   /**
    * Decides the new mask for this case.
    *
-   * @throws IllegalArgumentException as {@link MaskDecision#decide}
+   * @throws IllegalArgumentException as {@link PruneFlDecision#decide}
    */
-  public MaskDecision.Result decide() {
-    return MaskDecision.decide(mask, parameters, importance, cost, decrease, maxDensity);
+  public PruneFlDecision.Result decide() {
+    return PruneFlDecision.decide(mask, parameters, importance, cost, decrease, maxDensity);
   }
 
   /**
@@ -196,7 +196,7 @@ public record MaskDecisionCase(
    * objects with one field per prunable layer. {@code objective_before} and {@code objective_after}
    * are importance per second. {@code stop_reason} is threshold, max_density or exhausted.
    */
-  public String toJson(MaskDecision.Result result) {
+  public String toJson(PruneFlDecision.Result result) {
     ObjectNode json = new JsonMapper().createObjectNode();
     json.put("name", name);
     ObjectNode masks = json.putObject("masks_u8");

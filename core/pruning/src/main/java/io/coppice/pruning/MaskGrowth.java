@@ -1,13 +1,13 @@
 package io.coppice.pruning;
 
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.pruning.MaskDecision.StopReason;
+import io.coppice.pruning.PruneFlDecision.StopReason;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 
 /**
- * The second half of a {@link MaskDecision}: adds candidates, the highest importance per second
+ * The second half of a {@link PruneFlDecision}: adds candidates, the highest importance per second
  * first, as long as the next one is strictly above the ratio of all that is kept.
  */
 /*

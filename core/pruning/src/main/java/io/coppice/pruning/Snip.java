@@ -39,8 +39,8 @@ public final class Snip {
       ParameterLayout layout, float[] before, float[] delta, double learningRate, double density) {
     checkArgument(
         density > 0 && density < 1, "SNIP needs a density above 0 and below 1, not %s.", density);
-    MagnitudePruning.checkLength("parameters", before, layout);
-    MagnitudePruning.checkLength("increments", delta, layout);
+    SmallestWeights.checkLength("parameters", before, layout);
+    SmallestWeights.checkLength("increments", delta, layout);
     int[] scores = new int[layout.prunableSize()];
     int next = 0;
     for (ParameterTensor weight : layout.prunable()) {

@@ -47,7 +47,7 @@ class GoldenMaskDecisionTest {
     JsonNode expected = resource(name).get("expected");
     MaskDecisionCase decisionCase =
         MaskDecisionCase.read(Path.of("src/test/resources/mask-decision-cases", name + ".json"));
-    MaskDecision.Result result = decisionCase.decide();
+    PruneFlDecision.Result result = decisionCase.decide();
     JsonNode json = JSON.readTree(decisionCase.toJson(result));
 
     assertThat(json.get("name").textValue()).isEqualTo(name);
@@ -100,8 +100,8 @@ class GoldenMaskDecisionTest {
             json.get("comm_coefficient").doubleValue(),
             JSON.convertValue(json.get("comp_coefficients"), double[].class));
 
-    MaskDecision.Result result =
-        MaskDecision.decide(
+    PruneFlDecision.Result result =
+        PruneFlDecision.decide(
             Mask.full(layout),
             parameters,
             importance,

@@ -20,7 +20,7 @@ final class PlainGreedy {
 
   private PlainGreedy() {}
 
-  static MaskDecision.Result decide(
+  static PruneFlDecision.Result decide(
       Mask mask,
       float[] parameters,
       float[] importance,
@@ -59,15 +59,15 @@ final class PlainGreedy {
         maxDensity.isPresent()
             ? (long) (layout.prunableSize() * maxDensity.getAsDouble())
             : Long.MAX_VALUE;
-    MaskDecision.StopReason stopReason = MaskDecision.StopReason.EXHAUSTED;
+    PruneFlDecision.StopReason stopReason = PruneFlDecision.StopReason.EXHAUSTED;
     while (!heap.isEmpty()) {
       Head best = heap.remove();
       if (!(best.rate() > numerator / denominator)) {
-        stopReason = MaskDecision.StopReason.THRESHOLD;
+        stopReason = PruneFlDecision.StopReason.THRESHOLD;
         break;
       }
       if (count > limit) {
-        stopReason = MaskDecision.StopReason.MAX_DENSITY;
+        stopReason = PruneFlDecision.StopReason.MAX_DENSITY;
         break;
       }
       count++;
@@ -82,7 +82,7 @@ final class PlainGreedy {
     for (int l = 0; l < layers; l++) {
       before.add(mask.bits(l));
     }
-    return new MaskDecision.Result(
+    return new PruneFlDecision.Result(
         after,
         numeratorStart,
         denominatorStart,

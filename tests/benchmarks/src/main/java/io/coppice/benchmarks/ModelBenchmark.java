@@ -15,7 +15,7 @@ import io.coppice.learning.training.CostProfiler;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.pruning.CostModel;
-import io.coppice.pruning.MaskDecision;
+import io.coppice.pruning.PruneFlDecision;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -132,8 +132,8 @@ public class ModelBenchmark {
   }
 
   @Benchmark
-  public MaskDecision.Result decideMask() {
-    return MaskDecision.decide(mask, model, importance, cost, 0.3, OptionalDouble.empty());
+  public PruneFlDecision.Result decideMask() {
+    return PruneFlDecision.decide(mask, model, importance, cost, 0.3, OptionalDouble.empty());
   }
 
   /**

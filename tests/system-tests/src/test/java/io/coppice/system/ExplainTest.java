@@ -9,8 +9,8 @@ import io.coppice.audit.explain.Explanation;
 import io.coppice.audit.explain.Explanation.Contribution;
 import io.coppice.audit.explain.Explanation.Facts;
 import io.coppice.audit.explain.Explanation.LayerChange;
-import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.Outcome;
+import io.coppice.audit.explain.Explanation.PruneFlDecision;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundExplainer;
 import io.coppice.common.model.ParameterTensor;
@@ -247,7 +247,7 @@ class ExplainTest {
   @Test
   void repeatsADecisionAndShowsItsImportance() {
     Explanation explanation = explain(prunefl.run(), DECIDED);
-    MaskDecision decision = explanation.decision();
+    PruneFlDecision decision = explanation.decision();
     MaskPublished published = maskFrom(prunefl, DECIDED + 1);
     MaskDecisionFigures figures = published.getDecision();
     assertThat(decision.recomputation()).isEqualTo(new Recomputation(Outcome.SAME, null));
@@ -451,7 +451,7 @@ class ExplainTest {
             2);
     Explanation explanation = explain(log.run(), -1);
     assertThat(explanation.mask().recomputation().outcome()).isEqualTo(Outcome.SAME);
-    MaskDecision decision = explanation.decision();
+    PruneFlDecision decision = explanation.decision();
     assertThat(decision.proposedBy())
         .isEqualTo(log.closed().getFirst().getContributors().getFirst().getAgentId());
     assertThat(decision.recomputation().outcome()).isEqualTo(Outcome.SAME);
@@ -477,7 +477,7 @@ class ExplainTest {
     run.getPruning().setReconfigureEvery(1);
     RunLog log = finish(scheduled(run), 2);
     Explanation explanation = explain(log.run(), round);
-    MaskDecision decision = explanation.decision();
+    PruneFlDecision decision = explanation.decision();
     MaskPublished published = maskFrom(log, round + 1);
     assertThat(decision.recomputation().outcome()).isEqualTo(Outcome.SAME);
     assertThat(decision.figures()).hasSize(published.getFigures().size());

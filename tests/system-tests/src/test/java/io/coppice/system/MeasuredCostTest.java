@@ -48,7 +48,7 @@ class MeasuredCostTest {
 
     MemoryEvidence evidence = cluster.evidence(run);
     OptionalInt round = OptionalInt.of(last.getEffectiveRound() - 1);
-    Explanation.MaskDecision explained =
+    Explanation.PruneFlDecision explained =
         new RoundExplainer(evidence, run).explain(round).decision();
     assertThat(explained.bytesPerSecond()).isEqualTo(speed);
     assertThat(explained.statedSpeeds()).containsEntry("liar", 1.0);

@@ -7,9 +7,9 @@ import io.coppice.audit.explain.Explanation;
 import io.coppice.audit.explain.Explanation.Contribution;
 import io.coppice.audit.explain.Explanation.Facts;
 import io.coppice.audit.explain.Explanation.LayerChange;
-import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.MaskInForce;
 import io.coppice.audit.explain.Explanation.Opening;
+import io.coppice.audit.explain.Explanation.PruneFlDecision;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.Explanation.Rejection;
 import io.coppice.common.Figures;
@@ -116,7 +116,7 @@ public record ExplanationText(PrintWriter out) {
     out.println();
   }
 
-  private void print(MaskDecision decision, String policy) {
+  private void print(PruneFlDecision decision, String policy) {
     out.printf(
         "After this round, mask %d was decided (%s).%n%n", decision.version(), decision.record());
     line("checked", "%s", text(decision.recomputation()));

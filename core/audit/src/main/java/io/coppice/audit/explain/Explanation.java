@@ -32,7 +32,7 @@ public record Explanation(
     int round,
     Facts facts,
     MaskInForce mask,
-    MaskDecision decision,
+    PruneFlDecision decision,
     boolean decisionDue) {
 
   private static final ObjectMapper JSON =
@@ -137,7 +137,7 @@ public record Explanation(
    * @param secondsBefore what it estimates for a round under the mask in force
    * @param secondsAfter what it estimates for a round under the new mask
    */
-  public record MaskDecision(
+  public record PruneFlDecision(
       int version,
       String proposedBy,
       Recomputation recomputation,

@@ -1,9 +1,9 @@
 package io.coppice.audit.explain;
 
 import io.coppice.audit.explain.Explanation.LayerChange;
-import io.coppice.audit.explain.Explanation.MaskDecision;
 import io.coppice.audit.explain.Explanation.MaskInForce;
 import io.coppice.audit.explain.Explanation.Outcome;
+import io.coppice.audit.explain.Explanation.PruneFlDecision;
 import io.coppice.audit.explain.Explanation.Recomputation;
 import io.coppice.audit.explain.RoundRecords.Found;
 import io.coppice.common.model.Mask;
@@ -117,7 +117,7 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
     }
   }
 
-  private MaskDecision decision(int round, RoundRecords records, Found<MaskPublished> found) {
+  private PruneFlDecision decision(int round, RoundRecords records, Found<MaskPublished> found) {
     try {
       if (found.value().getOrigin() == MaskOrigin.INITIAL_PRUNING) {
         boolean isProposal = proposal(records).equals(found.value().getLayers());
@@ -157,7 +157,7 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
   /**
    * @param importance that agents uploaded, by parameter
    */
-  private MaskDecision decision(
+  private PruneFlDecision decision(
       RoundRecords records,
       Found<MaskPublished> found,
       Recomputation recomputation,
@@ -176,7 +176,7 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
     Mask before = mask(records.mask());
     Mask after = mask(found);
     CostModel cost = run.cost(published.getCost());
-    return new MaskDecision(
+    return new PruneFlDecision(
         published.getVersion(),
         published.getOrigin() == MaskOrigin.INITIAL_PRUNING
             ? records.contributors().getFirst().getAgentId()

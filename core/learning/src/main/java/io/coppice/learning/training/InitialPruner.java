@@ -14,7 +14,7 @@ import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.pruning.CostModel;
-import io.coppice.pruning.MaskDecision;
+import io.coppice.pruning.PruneFlDecision;
 import java.util.Arrays;
 import java.util.OptionalDouble;
 import java.util.concurrent.CancellationException;
@@ -233,7 +233,7 @@ public final class InitialPruner {
       mask.zeroPruned(importance);
       double before = mask.density();
       mask =
-          MaskDecision.decide(
+          PruneFlDecision.decide(
                   mask, parameters, importance, cost, config.maxDecrease(), OptionalDouble.empty())
               .mask();
       network.load(parameters, mask);

@@ -11,7 +11,7 @@ import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.Loss;
 import io.coppice.pruning.CostModel;
-import io.coppice.pruning.MaskDecision;
+import io.coppice.pruning.PruneFlDecision;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -112,7 +112,7 @@ class InitialPrunerTest {
         }
       }
       mask =
-          MaskDecision.decide(mask, parameters, importance, COST, 0.3, OptionalDouble.empty())
+          PruneFlDecision.decide(mask, parameters, importance, COST, 0.3, OptionalDouble.empty())
               .mask();
     }
     assertThat(differences(result.mask(), mask))

@@ -2,7 +2,7 @@ package io.coppice.run.policy;
 
 import static io.coppice.common.Preconditions.illegal;
 
-import io.coppice.pruning.MaskDecision;
+import io.coppice.pruning.PruneFlDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
@@ -87,8 +87,8 @@ public final class PruneFl implements MaskPolicy {
     PruningPolicy policy = run.getPruning();
     double decrease = decrease(round);
     OptionalDouble bound = bound(policy, round.round(), run.getRounds());
-    MaskDecision.Result result =
-        MaskDecision.decide(
+    PruneFlDecision.Result result =
+        PruneFlDecision.decide(
             round.mask(), round.parameters(), importance(round), round.cost(), decrease, bound);
     return new PruningDecision(
         result.mask(),

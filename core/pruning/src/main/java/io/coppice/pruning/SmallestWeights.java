@@ -7,15 +7,15 @@ import io.coppice.common.model.ParameterTensor;
 import java.util.BitSet;
 
 /**
- * Removes the smallest active weights of a layer, as the first step of a {@link MaskDecision}.
+ * Removes the smallest active weights of a layer, as the first step of a {@link PruneFlDecision}.
  *
  * <p>{@code r = trunc(n x fraction)} of a layer's n active weights are offered for removal. Weights
  * strictly below the r-th smallest magnitude, counted from 0, are removed. Ties with it stay, so
  * fewer than r may go.
  */
-public final class MagnitudePruning {
+public final class SmallestWeights {
 
-  private MagnitudePruning() {}
+  private SmallestWeights() {}
 
   /**
    * The active weights of one layer that stay.

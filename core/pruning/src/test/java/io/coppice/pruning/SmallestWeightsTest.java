@@ -13,7 +13,7 @@ import net.jqwik.api.constraints.FloatRange;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
-class MagnitudePruningTest {
+class SmallestWeightsTest {
 
   @Test
   void offeredCountIsRoundedDown() {
@@ -41,7 +41,7 @@ class MagnitudePruningTest {
   @Test
   void ignoresPrunedWeights() {
     BitSet active = BitSet.valueOf(new long[] {0b1100});
-    assertThat(MagnitudePruning.largest(tensor(4), active, new float[] {Float.NaN, 9, 2, 1}, 0.5))
+    assertThat(SmallestWeights.largest(tensor(4), active, new float[] {Float.NaN, 9, 2, 1}, 0.5))
         .isEqualTo(BitSet.valueOf(new long[] {0b0100}));
   }
 
@@ -62,7 +62,7 @@ class MagnitudePruningTest {
   private static BitSet largest(float[] weights, double fraction) {
     BitSet all = new BitSet();
     all.set(0, weights.length);
-    return MagnitudePruning.largest(tensor(weights.length), all, weights, fraction);
+    return SmallestWeights.largest(tensor(weights.length), all, weights, fraction);
   }
 
   private static ParameterTensor tensor(int weights) {

@@ -14,13 +14,13 @@ import java.util.OptionalDouble;
 /**
  * Decides which weights are active next: the mask with the most importance per second (PruneFL).
  *
- * <p>The smallest active weights of each layer ({@link MagnitudePruning}) and the pruned weights
- * are the candidates. They are taken in the order of their importance per second, as long as the
- * next one's is strictly above the ratio of all that is kept: {@code (sum of importance) / (seconds
- * of a round)}. Biases and other tensors that cannot be pruned have importance but cost nothing.
- * Running statistics have neither.
+ * <p>The smallest active weights of each layer ({@link SmallestWeights}) and the pruned weights are
+ * the candidates. They are taken in the order of their importance per second, as long as the next
+ * one's is strictly above the ratio of all that is kept: {@code (sum of importance) / (seconds of a
+ * round)}. Biases and other tensors that cannot be pruned have importance but cost nothing. Running
+ * statistics have neither.
  */
-public final class MaskDecision {
+public final class PruneFlDecision {
 
   /** Why a decision took no further candidate. */
   public enum StopReason {
@@ -54,7 +54,7 @@ public final class MaskDecision {
       int[] regrown,
       StopReason stopReason) {}
 
-  private MaskDecision() {}
+  private PruneFlDecision() {}
 
   /**
    * Decides a new mask. Sums are in double and in a fixed order, and ties go to the lower layer,
@@ -78,9 +78,9 @@ public final class MaskDecision {
       double decrease,
       OptionalDouble maxDensity) {
     ParameterLayout layout = mask.layout();
-    MagnitudePruning.checkFraction(decrease);
-    MagnitudePruning.checkLength("parameters", parameters, layout);
-    MagnitudePruning.checkLength("importance values", importance, layout);
+    SmallestWeights.checkFraction(decrease);
+    SmallestWeights.checkLength("parameters", parameters, layout);
+    SmallestWeights.checkLength("importance values", importance, layout);
     checkImportance(importance, layout);
     cost.checkFits(layout);
     long limit = limit(maxDensity, layout);
@@ -90,7 +90,7 @@ public final class MaskDecision {
     for (int l = 0; l < layout.prunable().size(); l++) {
       before.add(mask.bits(l));
       keep.add(
-          MagnitudePruning.largest(layout.prunable().get(l), before.get(l), parameters, decrease));
+          SmallestWeights.largest(layout.prunable().get(l), before.get(l), parameters, decrease));
     }
     double numerator = importanceOf(keep, importance, layout);
     double denominator = seconds(keep, cost);

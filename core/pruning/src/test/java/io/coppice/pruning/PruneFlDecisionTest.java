@@ -17,7 +17,7 @@ import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
-class MaskDecisionTest {
+class PruneFlDecisionTest {
 
   private static final CostModel UNIT = new CostModel("unit", 1, 0.5, new double[] {0.5});
 
@@ -87,7 +87,7 @@ class MaskDecisionTest {
         random.nextBoolean() ? OptionalDouble.empty() : OptionalDouble.of(random.nextDouble());
     Mask mask = Mask.of(layout, active);
 
-    assertThat(MaskDecision.decide(mask, parameters, importance, cost, decrease, maxDensity))
+    assertThat(PruneFlDecision.decide(mask, parameters, importance, cost, decrease, maxDensity))
         .usingRecursiveComparison()
         .withComparatorForFields((Double a, Double b) -> compareAsSums(a, b), "objectiveAfter")
         .isEqualTo(PlainGreedy.decide(mask, parameters, importance, cost, decrease, maxDensity));
@@ -115,8 +115,8 @@ class MaskDecisionTest {
   void exceedsTheLimitByOneWeight() {
     float[] importance = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
     CostModel slow = new CostModel("slow", 1e6, 0.5, new double[] {0.5});
-    MaskDecision.Result result =
-        MaskDecision.decide(
+    PruneFlDecision.Result result =
+        PruneFlDecision.decide(
             Mask.of(layout(10), List.of(bits(0))),
             new float[10],
             importance,
@@ -124,7 +124,7 @@ class MaskDecisionTest {
             0,
             OptionalDouble.of(0.39));
     assertThat(result.mask().bits(0)).isEqualTo(bits(0, 7, 8, 9));
-    assertThat(result.stopReason()).isEqualTo(MaskDecision.StopReason.MAX_DENSITY);
+    assertThat(result.stopReason()).isEqualTo(PruneFlDecision.StopReason.MAX_DENSITY);
     assertThat(result.regrown()).containsExactly(3);
   }
 
@@ -144,14 +144,14 @@ class MaskDecisionTest {
     Mask mask = Mask.of(layout, List.of(bits(0)));
     CostModel slow = new CostModel("slow", 4, 0.5, new double[] {0.5});
     float[] large = {2, 1, 1, 1.5f, 100, 100};
-    MaskDecision.Result result =
-        MaskDecision.decide(mask, new float[6], large, slow, 0, OptionalDouble.empty());
+    PruneFlDecision.Result result =
+        PruneFlDecision.decide(mask, new float[6], large, slow, 0, OptionalDouble.empty());
     assertThat(result.numeratorStart()).isEqualTo(2 + 1 + 1.5);
     assertThat(result.denominatorStart()).isEqualTo(5);
     assertThat(result.mask().kept()).isEqualTo(2);
     float[] more = {2, 1, 2, 1.5f, 0, 0};
     assertThat(
-            MaskDecision.decide(mask, new float[6], more, slow, 0, OptionalDouble.empty())
+            PruneFlDecision.decide(mask, new float[6], more, slow, 0, OptionalDouble.empty())
                 .mask()
                 .kept())
         .isEqualTo(1);
@@ -159,7 +159,7 @@ class MaskDecisionTest {
 
   @Test
   void emptyLayerMayGrowAgain() {
-    MaskDecision.Result result = decide(new BitSet(), new float[] {0, 3, 0.5f});
+    PruneFlDecision.Result result = decide(new BitSet(), new float[] {0, 3, 0.5f});
     assertThat(result.mask().bits(0)).isEqualTo(bits(1));
     assertThat(result.objectiveBefore()).isZero();
     assertThat(result.objectiveAfter()).isEqualTo(1.5);
@@ -170,33 +170,34 @@ class MaskDecisionTest {
     Mask mask = Mask.full(layout(2));
     float[] two = {1, 1};
     assertRefused(
-        () -> MaskDecision.decide(mask, two, two, UNIT, 1, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(mask, two, two, UNIT, 1, OptionalDouble.empty()),
         "from 0 to below 1, not 1.0");
     assertRefused(
-        () -> MaskDecision.decide(mask, two, two, UNIT, Double.NaN, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(mask, two, two, UNIT, Double.NaN, OptionalDouble.empty()),
         "not NaN");
     assertRefused(
-        () -> MaskDecision.decide(mask, two, new float[3], UNIT, 0, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(mask, two, new float[3], UNIT, 0, OptionalDouble.empty()),
         "2 parameters, but there are 3 importance values");
     assertRefused(
-        () -> MaskDecision.decide(mask, two, new float[] {0, -1}, UNIT, 0, OptionalDouble.empty()),
+        () ->
+            PruneFlDecision.decide(mask, two, new float[] {0, -1}, UNIT, 0, OptionalDouble.empty()),
         "value 1 of layer w is -1.0");
     assertRefused(
         () ->
-            MaskDecision.decide(
+            PruneFlDecision.decide(
                 mask, two, new float[] {Float.NaN, 0}, UNIT, 0, OptionalDouble.empty()),
         "value 0 of layer w is NaN");
     assertRefused(
         () ->
-            MaskDecision.decide(
+            PruneFlDecision.decide(
                 mask, new float[] {Float.NaN, 0}, two, UNIT, 0.5, OptionalDouble.empty()),
         "Weight 0 of layer w is NaN");
     assertRefused(
-        () -> MaskDecision.decide(mask, two, two, UNIT, 0, OptionalDouble.of(1.5)),
+        () -> PruneFlDecision.decide(mask, two, two, UNIT, 0, OptionalDouble.of(1.5)),
         "from 0 to 1, not 1.5");
     assertRefused(
         () ->
-            MaskDecision.decide(
+            PruneFlDecision.decide(
                 mask,
                 two,
                 two,
@@ -206,7 +207,7 @@ class MaskDecisionTest {
         "must take more than 0");
     assertRefused(
         () ->
-            MaskDecision.decide(
+            PruneFlDecision.decide(
                 mask,
                 two,
                 two,
@@ -216,7 +217,7 @@ class MaskDecisionTest {
         "made for 2 prunable layers, but the model has 1");
     assertRefused(
         () ->
-            MaskDecision.decide(
+            PruneFlDecision.decide(
                 Mask.of(layout(2), List.of(new BitSet())),
                 two,
                 two,
@@ -232,8 +233,8 @@ class MaskDecisionTest {
         .hasMessageContaining(message);
   }
 
-  private static MaskDecision.Result decide(BitSet active, float[] importance) {
-    return MaskDecision.decide(
+  private static PruneFlDecision.Result decide(BitSet active, float[] importance) {
+    return PruneFlDecision.decide(
         Mask.of(layout(importance.length), List.of(active)),
         new float[importance.length],
         importance,
