@@ -63,7 +63,7 @@ final class MaskVerifier implements AutoCloseable {
 
   /** Reads the first mask, without comparing it with the definition. */
   void skipInitial() {
-    policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    policy = MaskPolicy.of(run.definition());
     decider = policy.begin(run);
     read(run.firstRound(), MaskOrigin.INITIAL);
   }

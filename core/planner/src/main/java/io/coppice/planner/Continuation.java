@@ -53,6 +53,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.Assessment;
@@ -275,7 +276,7 @@ public final class Continuation {
     // because, for example, a learning rate decay for 150 rounds does not suit 20.
     Settings.ALL.stream()
         .filter(setting -> !dropped.contains(setting) && !setting.isIn(INITIAL_PRUNING.key()))
-        .filter(setting -> setting.isIn("model") || setting.isChanged(run))
+        .filter(setting -> setting.isIn("model") || Defaults.isChanged(setting, run))
         .forEach(setting -> draft.inherit(setting, run));
     if (draft.hasDifferentialPrivacy()) {
       NoiseDefaults.continuing(draft, earlier);
@@ -293,7 +294,7 @@ public final class Continuation {
         || changes(draft, run, DENSITY, MAX_DENSITY)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
-    if (isCut(run) && !draft.is(POLICY, UnitPruning.NAME)) {
+    if (isCut(run) && !draft.cutsUnits()) {
       dropped.add(RECONFIGURE_EVERY); // other policies interpret this interval differently
     }
     if (changes(draft, run, ROUNDS, EVALUATION_MODE)) {
@@ -355,18 +356,17 @@ public final class Continuation {
     if (run.decisions().count() == 0 || run.decisions().last() < next) {
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    if (POLICY.is(definition, Magnitude.NAME)) {
-      rest = rest.with(ROUNDS, Math.max(rounds, Magnitude.MIN_ROUNDS));
-    } else if (rounds < UnitPruning.MIN_ROUNDS && SizeLimit.of(definition).isSet()) {
-      // Add rounds to finish pruning, because the model may still exceed the device's limits.
-      rest = rest.with(ROUNDS, UnitPruning.MIN_ROUNDS);
-    } else if (rounds < UnitPruning.MIN_ROUNDS) {
+    MaskPolicy policy = MaskPolicy.of(definition);
+    if (policy.needsDensity() || SizeLimit.of(definition).isSet()) {
+      // The user has asked for a size, so add rounds if the policy needs them to reach it.
+      rest = rest.with(ROUNDS, Math.max(rounds, policy.minRounds()));
+    } else if (rounds < policy.minRounds()) {
       notes.accept(
           Diagnostic.info(
               "The model keeps its present size, because too few rounds are left to prune."));
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
-    return rest.with(POLICY, definition.getPruning().getPolicy());
+    return rest.with(POLICY, policy.name());
   }
 
   /**
@@ -381,7 +381,10 @@ public final class Continuation {
 
     boolean cuts =
         isCut(earlier) && !SizeLimit.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
-    return draft.given().get(POLICY).orElse(cuts ? UnitPruning.NAME : RunDefinition.NO_PRUNING);
+    return draft
+        .given()
+        .get(POLICY)
+        .orElse(cuts ? earlier.getPruning().getPolicy() : RunDefinition.NO_PRUNING);
   }
 
   /**
@@ -412,7 +415,7 @@ public final class Continuation {
       TableDefaults.continuing(draft, outputs);
     }
     boolean cutsAgain =
-        policy(draft, earlier.definition()).equals(UnitPruning.NAME)
+        MaskPolicy.named(policy(draft, earlier.definition())).removes() == Removal.UNITS
             && earlier.hasLayers()
             && (isCut(earlier.definition())
                 || UnitPruning.isCut(earlier.architecture(), previous.mask()));
@@ -423,7 +426,7 @@ public final class Continuation {
   }
 
   private static boolean isCut(TrainingRun run) {
-    return run.getPruning().getPolicy().equals(UnitPruning.NAME);
+    return MaskPolicy.removes(run, Removal.UNITS);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import static io.coppice.common.Preconditions.checkArgument;
 import static io.coppice.run.settings.DataSettings.COLUMNS;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
@@ -49,7 +50,7 @@ record DefinitionBuilder(RunDraft draft) {
   /** Builds and validates the definition. Its run id and creation time are placeholders. */
   TrainingRun build() {
     TrainingRun run = fill(Settings.STORED);
-    MaskPolicy policy = MaskPolicy.named(run.getPruning().getPolicy());
+    MaskPolicy policy = MaskPolicy.of(run);
     refuse(
         draft
             .given()
@@ -204,6 +205,12 @@ record DefinitionBuilder(RunDraft draft) {
     try {
       draft.facts().rivalDensity().ifPresent(run.getPruning()::setTargetDensity);
       policy.check(run);
+      checkArgument(
+          run.getRounds() >= policy.minRounds(),
+          "Policy %s needs at least %d rounds, not %d, so that the model can recover from pruning.",
+          policy.name(),
+          policy.minRounds(),
+          run.getRounds());
       run.getPruning().setDecisions(policy.schedule(run));
       checkPatience(run, policy);
     } catch (IllegalArgumentException e) {

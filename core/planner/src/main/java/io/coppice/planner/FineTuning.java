@@ -5,14 +5,12 @@ import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
-import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.ServerOptimiser;
@@ -48,7 +46,7 @@ final class FineTuning {
             .map(Choice::setting)
             .anyMatch(setting -> draft.chosen(setting).isPresent() || draft.inherits(setting));
     if (isChosen
-        || draft.is(POLICY, UnitPruning.NAME)
+        || draft.cutsUnits()
         || draft.get(DENSITY).or(() -> draft.get(MAX_DENSITY)).isPresent()
         || !draft.get(SERVER_OPTIMISER).stream().allMatch(ServerOptimiser.ADAM::equals)
         || draft.solves()) {
@@ -73,7 +71,7 @@ final class FineTuning {
   static boolean hasNoOwnSteps(TrainingRun run) {
     return suits(run)
         && DEFAULTS.stream()
-            .allMatch(preset -> preset.isIn(run) || !preset.setting().isChanged(run));
+            .allMatch(preset -> preset.isIn(run) || !Defaults.isChanged(preset.setting(), run));
   }
 
   /**

@@ -16,13 +16,11 @@ import io.coppice.common.PlainText;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.learning.onnx.Backbone;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.Surgeon;
-import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.TrainingRun;
@@ -199,18 +197,16 @@ public final class Overrides {
    */
   public Overrides withPolicy(String name) {
     MaskPolicy policy = MaskPolicy.named(name);
-    Set<Setting<?>> unused = new HashSet<>();
-    if (!name.equals(PruneFl.NAME)) {
-      unused.add(IMPORTANCE_ENCODING);
+    Set<Setting<?>> unused =
+        new HashSet<>(List.of(IMPORTANCE_ENCODING, Settings.MAX_SIZE, Settings.MAX_MACS));
+    get(Settings.COST)
+        .filter(cost -> cost.startsWith("measured"))
+        .ifPresent(_ -> unused.add(Settings.COST));
+    policy.settings().forEach(unused::remove);
+    if (name.equals(RunDefinition.NO_PRUNING)) { // a comparison adds the warm start in a second run
       given.keySet().stream()
           .filter(one -> one.isIn(Settings.INITIAL_PRUNING.key()))
           .forEach(unused::add);
-      get(Settings.COST)
-          .filter(cost -> cost.startsWith("measured"))
-          .ifPresent(_ -> unused.add(Settings.COST));
-    }
-    if (!List.of(UnitPruning.NAME, Surgeon.NAME).contains(name)) {
-      unused.addAll(List.of(Settings.MAX_SIZE, Settings.MAX_MACS));
     }
     return only(setting -> !policy.ignores(setting) && !unused.contains(setting))
         .with(POLICY, name);

@@ -24,6 +24,8 @@ import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
@@ -64,6 +66,8 @@ final class PruningDefaults {
   private static final Choice<Integer> AT_ONCE =
       new Choice<>(RECONFIGURE_EVERY, 1, "it is cut in the first three rounds");
 
+  private static final MaskPolicy UNITS = new UnitPruning();
+
   private PruningDefaults() {}
 
   /** Whether the user wants a density for a network of which Coppice has only the weights. */
@@ -76,7 +80,7 @@ final class PruningDefaults {
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork()
         || draft.solves()
-        || (draft.validatesEachRound() && !draft.is(POLICY, UnitPruning.NAME))
+        || (draft.validatesEachRound() && !draft.cutsUnits())
         || draft.chosen(POLICY).isPresent()) {
       return;
     }
@@ -101,25 +105,33 @@ final class PruningDefaults {
   }
 
   /**
-   * Applies a pruning policy (the first choice) and its settings, unless the user has named another
-   * policy.
+   * Applies a pruning policy (the first choice) and its settings, unless the user has named a
+   * policy that removes something else, such as weights instead of units.
    */
   static void take(RunDraft draft, List<Choice<?>> choices) {
-    if (draft.given().get(POLICY).stream().allMatch(choices.getFirst().value()::equals)) {
+    Removal planned = MaskPolicy.named(choices.getFirst().text()).removes();
+    if (draft.given().get(POLICY).map(MaskPolicy::named).stream()
+        .allMatch(given -> given.removes() == planned)) {
       choices.forEach(draft::choose);
     }
   }
 
-  /** Warns of a density that magnitude pruning cannot reach, because no weight regrows. */
+  /** Warns if the model is sparser than the target, and the policy regrows no weights. */
   static Optional<Diagnostic> sparserAlready(RunDraft draft, TrainingRun run) {
+    MaskPolicy policy = MaskPolicy.of(run);
+    if (!policy.needsDensity()) {
+      return Optional.empty();
+    }
     double start =
         draft
             .facts()
             .previous()
             .map(previous -> previous.mask().density())
             .orElseGet(() -> ImportedNetwork.density(run));
+    TrainingPlan plan = TrainingPlan.of(run, 0);
+    double end = policy.densityAfter(plan, plan.decisions().last(), start).most();
     // The margin allows for rounding to whole weights.
-    if (!POLICY.is(run, Magnitude.NAME) || start > 0.99 * run.getPruning().getTargetDensity()) {
+    if (end > 0.99 * run.getPruning().getTargetDensity()) {
       return Optional.empty();
     }
     return Optional.of(
@@ -131,14 +143,14 @@ final class PruningDefaults {
 
   /** Warns of settings for PruneFL in a run that has got another policy by default. */
   static Stream<Diagnostic> unusedSettings(RunDraft draft, TrainingRun run) {
-    String policy = run.getPruning().getPolicy();
-    if (policy.equals(PruneFl.NAME) || draft.facts().purpose() == Purpose.COMPARISON) {
+    MaskPolicy policy = MaskPolicy.of(run);
+    if (draft.facts().purpose() == Purpose.COMPARISON) {
       return Stream.empty();
     }
     return Stream.<Setting<?>>of(RECONFIGURE_EVERY, MAX_DECREASE, HALF_LIFE, IMPORTANCE_ROUNDS)
-        .filter(setting -> !setting.equals(RECONFIGURE_EVERY) || !policy.equals(UnitPruning.NAME))
+        .filter(setting -> !policy.uses(setting))
         .filter(setting -> !draft.given().has(POLICY) && draft.isChanged(setting, run))
-        .map(setting -> new DefinitionBuilder(draft).unused(setting, policy))
+        .map(setting -> new DefinitionBuilder(draft).unused(setting, policy.name()))
         .map(sentence -> Diagnostic.warning("unused-setting", "%s", sentence));
   }
 
@@ -154,8 +166,8 @@ final class PruningDefaults {
     if (Settings.isTiny(run)) {
       return none("the network is small already");
     }
-    if (run.getRounds() < UnitPruning.MIN_ROUNDS) {
-      return none("cutting units needs at least " + UnitPruning.MIN_ROUNDS + " rounds");
+    if (run.getRounds() < UNITS.minRounds()) {
+      return none("cutting units needs at least " + UNITS.minRounds() + " rounds");
     }
     if (run.getModel() != null
         && (FineTuning.isExported(run) || ImportedNetwork.density(run) < 1)) {
@@ -254,12 +266,12 @@ final class PruningDefaults {
   }
 
   /**
-   * Warns if a run is too short for PruneFL to save much traffic, even at its fastest rate of
+   * Warns if a run is too short for a slow policy to save much traffic, even at its fastest rate of
    * pruning.
    */
   static Optional<Diagnostic> tooShort(TrainingPlan run) {
     PruningPolicy pruning = run.definition().getPruning();
-    if (!pruning.getPolicy().equals(PruneFl.NAME) || run.firstRound() < 0) {
+    if (!MaskPolicy.of(run.definition()).prunesSlowly() || run.firstRound() < 0) {
       return Optional.empty();
     }
     double importance =
@@ -281,10 +293,11 @@ final class PruningDefaults {
         : Optional.of(
             Diagnostic.warning(
                 "too-short-to-prune",
-                "This run is too short for PruneFL: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
+                "This run is too short for policy %s: with %s in %s, it saves %s of the upload. Use more --rounds%s.",
+                run.definition().getPruning().getPolicy(),
                 Figures.count(run.decisions().count(), "pruning step"),
                 Figures.count(rounds, "round"),
                 saving > 0 ? "at most " + (int) Math.ceil(100 * saving) + " %" : "none",
-                run.hasLayers() && rounds >= UnitPruning.MIN_ROUNDS ? ", or --pruning units" : ""));
+                run.hasLayers() && rounds >= UNITS.minRounds() ? ", or --pruning units" : ""));
   }
 }

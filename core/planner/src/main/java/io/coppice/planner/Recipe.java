@@ -135,7 +135,7 @@ public final class Recipe {
       return chosen.stream().anyMatch(choice -> choice.isIn(run.definition()));
     }
     return run.algorithm().solvesHead()
-        ? !setting.isChanged(run.definition())
+        ? !Defaults.isChanged(setting, run.definition())
         : TrainingDefaults.mayChoose(run, setting);
   }
 

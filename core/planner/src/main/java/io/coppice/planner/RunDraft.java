@@ -10,6 +10,7 @@ import static io.coppice.run.settings.Settings.KEEPERS;
 import static io.coppice.run.settings.Settings.PARTNERS;
 import static io.coppice.run.settings.Settings.PARTNER_PATIENCE;
 import static io.coppice.run.settings.Settings.PARTNER_QUORUM;
+import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.PRIVACY;
 import static io.coppice.run.settings.Settings.SEED;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
@@ -22,6 +23,8 @@ import io.coppice.run.Choice;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
@@ -143,9 +146,12 @@ final class RunDraft {
     return !setting.is(run, chosen(setting).orElseGet(() -> defaultValue(setting, run)));
   }
 
-  /** The algorithm's default, or else the general one; null leaves the field unset. */
+  /**
+   * The default of the algorithm, of the policy, or else the general one; null leaves the field
+   * unset.
+   */
   <T> T defaultValue(Setting<T> setting, TrainingRun run) {
-    return ofAlgorithm(setting).map(Choice::value).orElseGet(() -> setting.fallback().apply(run));
+    return ofAlgorithm(setting).map(Choice::value).orElseGet(() -> Defaults.of(setting, run));
   }
 
   <T> boolean is(Setting<T> setting, T value) {
@@ -204,6 +210,16 @@ final class RunDraft {
         .or(() -> content(ALGORITHM).map(String.class::cast))
         .flatMap(Algorithm::find)
         .orElseGet(() -> Algorithm.byDefault(hasDifferentialPrivacy()));
+  }
+
+  /** The pruning policy that the user or a step has set. */
+  Optional<MaskPolicy> policy() {
+    return get(POLICY).map(MaskPolicy::named);
+  }
+
+  /** Whether that policy removes whole neurons and channels during training. */
+  boolean cutsUnits() {
+    return policy().filter(policy -> policy.removes() == Removal.UNITS).isPresent();
   }
 
   /** Whether the run fits only the last layer, in closed form instead of by gradient descent. */

@@ -2,18 +2,13 @@ package io.coppice.planner;
 
 import io.coppice.common.Figures;
 import io.coppice.data.DataSpec;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Magnitude;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.Surgeon;
-import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Privacy;
-import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.TrainingRun;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -83,29 +78,9 @@ public final class SettingsText {
                 own.getEvaluation().getPatience() > 0 ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),
-        pruning(own.getPruning(), run.continuesFrom().isPresent()));
-  }
-
-  private static String pruning(PruningPolicy pruning, boolean continues) {
-    return switch (pruning.getPolicy()) {
-      case RunDefinition.NO_PRUNING ->
-          continues ? "Nothing more is pruned." : "The network is not pruned.";
-      case PruneFl.NAME -> "PruneFL removes single weights while they train.";
-      case Magnitude.NAME ->
-          "Pruning removes the smallest weights in the first third of the run, down to density %s."
-              .formatted(pruning.getTargetDensity());
-      case UnitPruning.NAME ->
-          "Pruning removes whole neurons and channels"
-              + (pruning.getTargetCost() == null
-                  ? ", until the model fits the size limit."
-                  : ", until about %.0f %% of the network is left."
-                      .formatted(100 * pruning.getTargetCost()));
-
-      case Surgeon.NAME ->
-          "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
-              + " smaller and faster.";
-      default -> "The pruning policy is " + pruning.getPolicy() + ".";
-    };
+        MaskPolicy.find(own)
+            .map(policy -> policy.describe(run))
+            .orElse("The pruning policy is " + own.getPruning().getPolicy() + "."));
   }
 
   /**
@@ -118,7 +93,7 @@ public final class SettingsText {
       int dot = setting.key().indexOf('.');
       String group = dot < 0 ? "run" : setting.key().substring(0, dot);
       Optional<String> text = setting.text(run);
-      if (text.isPresent() && (setting.isChanged(run) || setting.isAlwaysShown())) {
+      if (text.isPresent() && (Defaults.isChanged(setting, run) || setting.isAlwaysShown())) {
         String phrase = phrase(setting.key().substring(dot + 1), text.get());
         lines.merge(group, phrase, (before, more) -> before + ", " + more);
       }

@@ -10,7 +10,7 @@ import io.coppice.data.RareValueSuppression;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Choice;
-import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;
@@ -75,7 +75,7 @@ public record Simulation(int samples, int groups, Map<String, int[]> sites, bool
   static void chooseCost(RunDraft draft) {
     if (draft.facts().simulation().filter(Simulation::hasThinLinks).isPresent()
         && !draft.isPrivate()
-        && Settings.POLICY.is(new DefinitionBuilder(draft).before(Settings.COST), PruneFl.NAME)) {
+        && MaskPolicy.of(new DefinitionBuilder(draft).before(Settings.COST)).uses(Settings.COST)) {
       draft.choose(Settings.COST, "measured", "the model's size should follow the link");
     }
   }

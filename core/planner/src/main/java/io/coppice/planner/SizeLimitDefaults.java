@@ -18,12 +18,14 @@ import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Smallest;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
-import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
@@ -71,7 +73,7 @@ final class SizeLimitDefaults {
   }
 
   private static boolean fitsByWidth(RunDraft draft) {
-    return draft.validatesEachRound() && !draft.continues() && !draft.is(POLICY, UnitPruning.NAME);
+    return draft.validatesEachRound() && !draft.continues() && !draft.cutsUnits();
   }
 
   private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
@@ -106,7 +108,7 @@ final class SizeLimitDefaults {
    */
   static void check(RunDraft draft, TrainingRun run) {
     SizeLimit sizeLimit = SizeLimit.of(run);
-    String policy = run.getPruning().getPolicy();
+
     // A demo is planned again after it has collected histograms, which can change the model's size.
     // The check can wait until then, unless the histograms cost privacy budget.
     boolean isEarly =
@@ -122,15 +124,16 @@ final class SizeLimitDefaults {
           sizeLimit.options());
     }
     Architecture network = TrainingPlan.architecture(run);
-    boolean shrinks = fitsByWidth(draft) || policy.equals(UnitPruning.NAME);
-    LayerStack least;
-    if (policy.equals(Surgeon.NAME)) {
-      least = new CuttableChannels(network.stack()).smallest();
-    } else if (policy.equals(RunDefinition.NO_PRUNING)) {
-      least = start(draft, network);
-    } else {
-      least = policy.equals(UnitPruning.NAME) ? UnitPruning.least(network) : network.stack();
-    }
+    MaskPolicy policy = MaskPolicy.of(run);
+    Optional<Smallest> smallest = policy.smallest(network);
+    LayerStack least =
+        smallest
+            .map(Smallest::network)
+            .orElseGet(
+                () ->
+                    POLICY.is(run, RunDefinition.NO_PRUNING)
+                        ? start(draft, network)
+                        : network.stack());
     long bytes = overhead(run, network) + NetworkSize.of(least).bytes();
     Footprint needed = new Footprint(bytes, least.multiplications());
     if (!sizeLimit.holds(needed)) {
@@ -138,23 +141,19 @@ final class SizeLimitDefaults {
           "The model cannot fit %s; the smallest size limit that it can meet is %s.%s%s",
           sizeLimit.options(),
           sizeLimit.raisedTo(needed).options(),
-          uncuttable(policy, network.stack()),
-          remedy(draft, policy, shrinks));
+          smallest.map(SizeLimitDefaults::uncuttable).orElse(""),
+          remedy(draft, policy.name(), smallest.isPresent()));
     }
   }
 
-  private static String uncuttable(String policy, LayerStack network) {
-    Map<String, Obstacle> obstacles =
-        switch (policy) {
-          case UnitPruning.NAME -> Units.of(network).obstacles();
-          case Surgeon.NAME -> new CuttableChannels(network).obstacles();
-          default -> Map.of();
-        };
-    return Obstacle.explain(obstacles).stream().map(" "::concat).collect(Collectors.joining());
+  private static String uncuttable(Smallest smallest) {
+    return Obstacle.explain(smallest.obstacles()).stream()
+        .map(" "::concat)
+        .collect(Collectors.joining());
   }
 
-  private static String remedy(RunDraft draft, String policy, boolean shrinks) {
-    if (!shrinks && !policy.equals(Surgeon.NAME) && draft.given().has(POLICY)) {
+  private static String remedy(RunDraft draft, String policy, boolean promisesSize) {
+    if (!promisesSize && !fitsByWidth(draft) && draft.given().has(POLICY)) {
       return " Policy %s cannot promise a size, so leave --pruning out.".formatted(policy);
     }
     if (fitsByWidth(draft) && draft.given().has(WIDTH)) {

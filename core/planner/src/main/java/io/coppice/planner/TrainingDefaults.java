@@ -30,7 +30,7 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
@@ -248,7 +248,9 @@ public final class TrainingDefaults {
       return;
     }
     String why = "about %d steps in all".formatted(TOTAL_STEPS);
-    boolean prunesSlowly = draft.is(POLICY, PruneFl.NAME) || draft.get(MAX_DENSITY).isPresent();
+    boolean prunesSlowly =
+        draft.policy().filter(MaskPolicy::prunesSlowly).isPresent()
+            || draft.get(MAX_DENSITY).isPresent();
 
     if (!draft.continues() && !prunesSlowly) {
       int rounds =
@@ -285,7 +287,7 @@ public final class TrainingDefaults {
 
   private static int stepsPerRound(TrainingRun run) {
     return Math.max(
-        LOCAL_STEPS.fallback().apply(run), TOTAL_STEPS / Math.max(FEW_ROUNDS, run.getRounds()));
+        Defaults.of(LOCAL_STEPS, run), TOTAL_STEPS / Math.max(FEW_ROUNDS, run.getRounds()));
   }
 
   /**
@@ -332,7 +334,7 @@ public final class TrainingDefaults {
       return definition.getRounds() <= Settings.DEFAULT_ROUNDS;
     }
     if (suitsLongRounds(definition) && setting.equals(LOCAL_STEPS)) {
-      return hasDefaultSteps(definition) || !LOCAL_STEPS.isChanged(definition);
+      return hasDefaultSteps(definition) || !Defaults.isChanged(LOCAL_STEPS, definition);
     }
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();
@@ -359,7 +361,7 @@ public final class TrainingDefaults {
                 && network
                     .replace(Architecture.TINY, "lenet5")
                     .equals(network(isTable, input.get(0), input.get(1), input.get(2))));
-    boolean isFallback = !setting.isChanged(definition);
+    boolean isFallback = !Defaults.isChanged(setting, definition);
     // Large sets of images keep the general defaults.
     return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);
   }

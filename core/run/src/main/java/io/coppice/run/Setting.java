@@ -87,9 +87,13 @@ public record Setting<T>(
     return text(run).equals(Optional.ofNullable(value).map(type.writer()));
   }
 
-  /** Whether a definition has a value that differs from the {@link #fallback}. */
-  public boolean isChanged(TrainingRun run) {
-    return text(run).isPresent() && !is(run, fallback.apply(run));
+  /** Finds this setting in a list of settings whose defaults were replaced. */
+  @SuppressWarnings("unchecked") // settings with the same key have the same type
+  public Optional<Setting<T>> among(List<Setting<?>> replaced) {
+    return replaced.stream()
+        .filter(other -> other.key.equals(key))
+        .map(other -> (Setting<T>) other)
+        .findFirst();
   }
 
   /** Whether the key is a group's name, such as {@code training}, or lies inside that group. */

@@ -54,7 +54,9 @@ class OwnLoopsTest {
     run.setTraining(Definitions.training(5, 20, 0.1, 1));
     run.getTraining().setLongSums(LongSums.SKIP_LATER);
     run.getPrivacy().setRange(Settings.RANGE.fallback().apply(run));
-    run.getEncoding().setBits(Settings.BITS.fallback().apply(run));
+    Setting<Integer> bits =
+        Settings.BITS.among(Algorithm.of(run).dependentDefaults()).orElseThrow();
+    run.getEncoding().setBits(bits.fallback().apply(run));
     return run;
   }
 

@@ -6,6 +6,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;
 import io.coppice.run.view.RunCosts.Traffic;
@@ -119,12 +120,13 @@ final class CostForecast {
   /** What a density would save, if the network is pruned only on request. */
   private Optional<Diagnostic> pruningHint() {
     TrainingRun pruned = RecordCopies.of(run.definition());
-    if (run.hasLayers() || !run.prunesNothing() || pruned.getRounds() < Magnitude.MIN_ROUNDS) {
+    MaskPolicy byDefault = new Magnitude();
+    if (run.hasLayers() || !run.prunesNothing() || pruned.getRounds() < byDefault.minRounds()) {
       return Optional.empty();
     }
-    pruned.getPruning().setPolicy(Magnitude.NAME);
+    pruned.getPruning().setPolicy(byDefault.name());
     pruned.getPruning().setTargetDensity(MILD_DENSITY);
-    pruned.getPruning().setDecisions(new Magnitude().schedule(pruned));
+    pruned.getPruning().setDecisions(byDefault.schedule(pruned));
     Function<RunCosts, Traffic> role = run.isPrivate() ? RunCosts::keeper : RunCosts::agent;
     double saving =
         1

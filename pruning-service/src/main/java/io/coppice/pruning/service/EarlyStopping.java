@@ -5,8 +5,6 @@ import static io.coppice.common.Preconditions.unless;
 import io.coppice.common.Figures;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
@@ -34,6 +32,7 @@ final class EarlyStopping {
   private static final double CUT = 0.95;
 
   private final TrainingPlan run;
+  private final MaskPolicy policy;
   private final int patience;
 
   /**
@@ -57,7 +56,7 @@ final class EarlyStopping {
   EarlyStopping(TrainingPlan run) {
     this.run = run;
     this.patience = run.definition().getEvaluation().getPatience();
-    MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
+    this.policy = MaskPolicy.of(run.definition());
     this.lastPruning = patience == 0 ? -1 : policy.lastPruning(run.definition());
   }
 
@@ -95,11 +94,7 @@ final class EarlyStopping {
 
   private void noteCut(int round) {
     beforeCut = beforeCut != null && beforeCut.score() > best.score() ? beforeCut : best;
-    if (hasPolicy(UnitPruning.NAME)) {
-      // Unit pruning plans for a late first cut. After a cut, its end can be estimated better.
-      int rest = (UnitPruning.DECISIONS - 1) * run.decisions().every();
-      lastPruning = Math.min(lastPruning, round - 1 + rest);
-    }
+    lastPruning = Math.min(lastPruning, policy.lastPruningIfStartedBy(run, round - 1));
   }
 
   private void noteProgress(MetricsSummary now) {
@@ -136,13 +131,9 @@ final class EarlyStopping {
   private boolean isInDip(MetricsSummary now) {
     int every = run.definition().getEvaluation().getEvery();
     boolean isAboutToBeCut =
-        hasPolicy(PruneFl.NAME)
+        policy.prunesSlowly()
             && run.decisions().every() > every
             && IntStream.range(now.round(), now.round() + every).anyMatch(run::newMaskAfter);
     return isAboutToBeCut || (beforeCut != null && best.scoresClearlyBelow(beforeCut));
-  }
-
-  private boolean hasPolicy(String name) {
-    return run.definition().getPruning().getPolicy().equals(name);
   }
 }

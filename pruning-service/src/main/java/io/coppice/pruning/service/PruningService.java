@@ -98,7 +98,7 @@ public final class PruningService extends RunService {
 
   private List<RestartingWorker<?>> workersOf(TrainingPlan run) {
     try (RunContext _ = RunContext.of(run.id())) {
-      MaskPolicy.named(run.definition().getPruning().getPolicy());
+      MaskPolicy.of(run.definition());
       LOG.info("run {}: looking after it", run.id());
     } catch (IllegalArgumentException e) {
       LOG.error("run {} cannot be pruned here: {}", run.id(), e.getMessage());

@@ -80,7 +80,7 @@ final class RunPublisher extends RunWorker {
 
   RunPublisher(EventLog log, TrainingPlan run, PruningMetrics metrics, Semaphore historyReaders) {
     super(log, run, metrics, historyReaders);
-    this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+    this.decider = MaskPolicy.of(run.definition()).begin(run);
   }
 
   @Override
@@ -160,8 +160,7 @@ final class RunPublisher extends RunWorker {
 
   private void publishInitialModel() {
     float[] parameters = InitialModel.of(log, run);
-    Mask initial =
-        MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
+    Mask initial = MaskPolicy.of(run.definition()).initialMask(run, parameters);
     MaskPublished mask = MaskRecords.of(run, 0, run.firstRound(), MaskOrigin.INITIAL, initial);
     List<Long> fromStart = Collections.nCopies(writer.partitions(Topic.AGGREGATES), 0L);
     boolean followsFromSeed = run.definition().getModel() == null;

@@ -40,7 +40,7 @@ final class DecisionReplay {
   DecisionReplay(EvidenceSource source, TrainingPlan run, int round) {
     this.run = run;
     this.round = round;
-    this.decider = MaskPolicy.named(run.definition().getPruning().getPolicy()).begin(run);
+    this.decider = MaskPolicy.of(run.definition()).begin(run);
     ModelFold fold = new ModelFold(run, FoldDetail.DECISIONS, this::folded);
     try (RoundReader rounds = new RoundReader(source, run)) {
       while (rounds.last() < round) {

@@ -109,8 +109,7 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
   private Recomputation recomputedInitial(Mask published) {
     try {
       float[] parameters = InitialModel.of(source, run);
-      Mask due =
-          MaskPolicy.named(run.definition().getPruning().getPolicy()).initialMask(run, parameters);
+      Mask due = MaskPolicy.of(run.definition()).initialMask(run, parameters);
       return Recomputation.of(due.equals(published) ? List.of() : List.of("layers"));
     } catch (IllegalStateException | IllegalArgumentException e) {
       return new Recomputation(Outcome.IMPOSSIBLE, e.getMessage());

@@ -12,7 +12,8 @@ import io.coppice.run.LogData;
 import io.coppice.run.RunModel;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
@@ -112,7 +113,7 @@ public final class ContinuedModel {
           "its model may have trained on the rows that %s validates with",
           run.getAlgorithm());
     }
-    return run.getPruning().getPolicy().equals(UnitPruning.NAME)
+    return MaskPolicy.removes(run, Removal.UNITS)
         ? Growth.withUnits(parameters, network.get(), run.getSeed())
         : parameters;
   }

@@ -1,7 +1,5 @@
 package io.coppice.run.policy;
 
-import static io.coppice.common.Preconditions.checkArgument;
-
 import io.coppice.pruning.Lamp;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DecisionSchedule;
@@ -18,9 +16,6 @@ public final class Magnitude implements MaskPolicy {
 
   public static final String NAME = "magnitude";
 
-  /** Two rounds to prune, and four to recover. */
-  public static final int MIN_ROUNDS = 6;
-
   @Override
   public String name() {
     return NAME;
@@ -32,19 +27,26 @@ public final class Magnitude implements MaskPolicy {
   }
 
   @Override
+  public String describe(TrainingPlan run) {
+    return "Pruning removes the smallest weights in the first third of the run, down to density %s."
+        .formatted(run.definition().getPruning().getTargetDensity());
+  }
+
+  @Override
   public boolean needsDensity() {
     return true;
+  }
+
+  /** Two rounds to prune, and four to recover. */
+  @Override
+  public int minRounds() {
+    return 6;
   }
 
   @Override
   public void check(TrainingRun run) {
     PolicyChecks.targetDensity(this, run);
     PolicyChecks.noInitialPruning(this, run);
-    checkArgument(
-        run.getRounds() >= MIN_ROUNDS,
-        "Policy magnitude needs at least %d rounds, not %d, so that the model can recover from pruning.",
-        MIN_ROUNDS,
-        run.getRounds());
   }
 
   @Override
@@ -58,13 +60,26 @@ public final class Magnitude implements MaskPolicy {
     return this::decide;
   }
 
-  /** Each decision keeps the same share. StrictMath gives an auditor's machine the same bits. */
   private PruningDecision decide(RoundOutcome round) {
-    double target = PolicyChecks.targetDensity(this, round.run().definition());
-    int later = round.run().decisions().last() - round.round();
-    double density =
-        target * StrictMath.pow(round.mask().density() / target, later / (later + 1.0));
+    double density = aim(round.run(), round.round(), round.mask().density());
     return PruningDecision.of(Lamp.prune(round.mask(), round.parameters(), density), "pruned")
         .with(Map.of("bound", density));
+  }
+
+  /** Pruned weights never return, so a model that is sparser than the aim keeps its density. */
+  @Override
+  public DensityRange densityAfter(TrainingPlan run, int round, double before) {
+    return DensityRange.exactly(Math.min(before, aim(run, round, before)));
+  }
+
+  /**
+   * The density that a decision aims for. Each decision keeps the same share of the active weights,
+   * so that the last one reaches the target. StrictMath makes the result identical on every
+   * machine, which the audit needs.
+   */
+  private double aim(TrainingPlan run, int round, double before) {
+    double target = PolicyChecks.targetDensity(this, run.definition());
+    int later = run.decisions().last() - round;
+    return target * StrictMath.pow(before / target, later / (later + 1.0));
   }
 }

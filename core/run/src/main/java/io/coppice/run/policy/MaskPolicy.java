@@ -3,6 +3,9 @@ package io.coppice.run.policy;
 import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.LayerStack;
+import io.coppice.pruning.Obstacle;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
@@ -11,95 +14,205 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.TrainingRun;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.ServiceLoader;
 
 /**
- * Changes the mask during a run (docs/algorithms.md shows how to add a policy). Implementations are
- * registered for {@link ServiceLoader}. All runs and threads share one instance.
+ * A pruning policy: it decides which weights of a network stay active during a run. The set of
+ * active weights is the <em>mask</em>, and their share is the <em>density</em>.
+ *
+ * <p>A policy also states everything that the planner and the traffic forecast need to know about
+ * it. Other code calls these methods instead of testing the policy's name or class, so that a
+ * user's policy is treated like a built-in one.
+ *
+ * <p>Implementations are registered for {@link ServiceLoader}; docs/algorithms.md has an example.
+ * All runs and threads share one instance, so any state belongs in the {@link Decider}.
  */
 public interface MaskPolicy {
 
-  /** The policy's name in a run definition. */
-  String name();
-
-  /** What it does, in half a line for 'coppice policies'. */
-  String summary();
-
   /**
-   * Prefixes of settings that only some policies use. A run refuses those that its policy does not
-   * use.
+   * The settings that the planner refuses unless the policy {@link #uses} them. Each includes the
+   * settings below it, such as {@code pruning.initial.samples}.
    */
   List<Setting<?>> SPECIAL_SETTINGS =
       List.of(Settings.DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
 
-  /** The {@link #SPECIAL_SETTINGS} that the policy uses. */
+  /** What a policy removes from a network. */
+  enum Removal {
+    /** Single weights. The layers keep their shapes. */
+    WEIGHTS,
+
+    /**
+     * Whole neurons and channels ("units") during training, down to {@code pruning.share} or to the
+     * size limit.
+     */
+    UNITS,
+
+    /** The channels that the algorithm {@code solve} has chosen and set to zero. */
+    SOLVED_CHANNELS
+  }
+
+  /**
+   * The smallest network that a policy can leave.
+   *
+   * @param obstacles for each layer that cannot shrink, the reason
+   */
+  record Smallest(LayerStack network, Map<String, Obstacle> obstacles) {}
+
+  /** The name that users give to {@code --pruning}, and that a run's definition stores. */
+  String name();
+
+  /** What the policy does, in half a line for {@code coppice policies}. */
+  String summary();
+
+  /** What the policy will do in this run, in a sentence or two for the user. */
+  default String describe(TrainingPlan run) {
+    return "The pruning policy is " + name() + ".";
+  }
+
+  default Removal removes() {
+    return Removal.WEIGHTS;
+  }
+
+  /**
+   * The optional settings that affect this policy. A policy that lists {@code max-size} promises to
+   * meet any size limit down to its {@link #smallest} network.
+   */
   default List<Setting<?>> settings() {
     return needsDensity() ? List.of(Settings.DENSITY) : List.of();
   }
 
-  /** Whether a setting is only for other policies. */
+  /** Whether a setting is among the policy's {@link #settings}. */
+  default boolean uses(Setting<?> setting) {
+    return settings().contains(setting);
+  }
+
+  /** Whether the planner must refuse a setting, because only other policies use it. */
   default boolean ignores(Setting<?> setting) {
     return SPECIAL_SETTINGS.stream()
-        .anyMatch(special -> setting.isIn(special.key()) && !settings().contains(special));
+        .anyMatch(special -> setting.isIn(special.key()) && !uses(special));
   }
 
   /**
-   * Whether the policy prunes to {@code pruning.density}. A comparison passes on that of PruneFL.
+   * Defaults that replace the general ones, each written as {@code SETTING.otherwise(run -> ...)}.
+   * The function gets a definition that is filled in only up to that setting. The defaults of the
+   * run's algorithm take precedence.
+   */
+  default List<Setting<?>> dependentDefaults() {
+    return List.of();
+  }
+
+  /**
+   * Whether the policy cannot run without {@code pruning.density}. If the user gives none, {@code
+   * coppice compare} supplies the density that PruneFL has reached.
    */
   default boolean needsDensity() {
     return false;
   }
 
+  /** The fewest rounds in which the policy can prune, and the model can recover afterwards. */
+  default int minRounds() {
+    return 1;
+  }
+
   /**
-   * Checks the settings that the policy uses.
+   * Whether the policy prunes a little at a time until the run ends. Such a policy saves traffic
+   * only in long runs, so the planner does not shorten its runs, and warns of short ones.
+   */
+  default boolean prunesSlowly() {
+    return false;
+  }
+
+  /**
+   * Checks that the settings suit the policy.
    *
-   * @param run the definition without {@link #schedule}; each value by itself has been checked
-   * @throws IllegalArgumentException with one sentence: the wrong setting, and what is allowed
+   * @param run a definition without its {@link #schedule}, in which each single value is in range
+   * @throws IllegalArgumentException with a sentence that names the wrong setting, and what is
+   *     allowed
    */
   default void check(TrainingRun run) {}
 
   /**
-   * The rounds after which the policy decides, and the uploads that it needs.
+   * The rounds after which the policy decides a new mask, and what agents upload for that.
    *
-   * @param run has passed {@link #check}
+   * @param run a definition that has passed {@link #check}
    */
   DecisionSchedule schedule(TrainingRun run);
 
   /**
-   * The last round after which the policy works towards the size that the user wants. {@code
-   * evaluation.patience} does not end a run before; -1 if it may end at any time.
+   * The last round after which the policy still prunes towards the size that the user wants. Early
+   * stopping does not end a run before it. It is -1 if the run may end at any time.
    *
-   * @param run has passed {@link #check}
+   * @param run a definition that has passed {@link #check}
    */
   default int lastPruning(TrainingRun run) {
     return schedule(run).getLast();
   }
 
+  /** Like {@link #lastPruning}, once the policy is known to have started pruning by some round. */
+  default int lastPruningIfStartedBy(TrainingPlan run, int round) {
+    return lastPruning(run.definition());
+  }
+
   /**
-   * The mask that the run starts from. By default, it has all weights but those that an imported
-   * model has lost already.
+   * The mask that the run starts with. By default, all weights are active, except those that are
+   * already pruned in an imported model.
    *
-   * @param parameters the initial model in layout order
+   * @param parameters the initial model, in the order of the run's layout
    */
   default Mask initialMask(TrainingPlan run, float[] parameters) {
     return ImportedNetwork.mask(run, parameters);
   }
 
-  /** Starts the decisions of a run. */
+  /** Forecasts the density of the {@link #initialMask}, before the weights are known. */
+  default double initialDensity(TrainingPlan run) {
+    return ImportedNetwork.density(run.definition());
+  }
+
+  /**
+   * Forecasts the density after the decision that follows a round. The forecasts of traffic and
+   * disk space build on it. By default, any density is possible.
+   *
+   * @param before the density during that round
+   */
+  default DensityRange densityAfter(TrainingPlan run, int round, double before) {
+    return new DensityRange(0, 1);
+  }
+
+  /** The smallest network that the policy can leave; empty if it cannot promise a size. */
+  default Optional<Smallest> smallest(Architecture network) {
+    return Optional.empty();
+  }
+
+  /** Returns a new decider, which makes all decisions of one run. */
   Decider begin(TrainingPlan run);
 
-  /** All policies, by name. */
+  /** All registered policies, sorted by name. */
   static List<MaskPolicy> all() {
     return Policies.ALL;
   }
 
   /**
-   * @throws IllegalArgumentException if there is none; the message lists all
+   * Finds a registered policy. Code that only shows a run must work without it, because the run may
+   * use a policy that is installed only on other machines.
+   */
+  static Optional<MaskPolicy> find(String name) {
+    return all().stream().filter(policy -> policy.name().equals(name)).findFirst();
+  }
+
+  /** Like {@link #find(String)}, for the policy of a definition, which may not be chosen yet. */
+  static Optional<MaskPolicy> find(TrainingRun run) {
+    return find(run.getPruning().getPolicy());
+  }
+
+  /**
+   * Returns a registered policy.
+   *
+   * @throws IllegalArgumentException if none has this name; the message lists all names
    */
   static MaskPolicy named(String name) {
-    return all().stream()
-        .filter(policy -> policy.name().equals(name))
-        .findFirst()
+    return find(name)
         .orElseThrow(
             () ->
                 illegal(
@@ -107,7 +220,17 @@ public interface MaskPolicy {
                     name, String.join(", ", all().stream().map(MaskPolicy::name).toList())));
   }
 
-  /** The registered policies, loaded once. */
+  /** Returns the policy of a definition. Fails like {@link #named}. */
+  static MaskPolicy of(TrainingRun run) {
+    return named(run.getPruning().getPolicy());
+  }
+
+  /** Whether the policy of a definition is registered, and removes this kind of thing. */
+  static boolean removes(TrainingRun run, Removal removal) {
+    return find(run).filter(policy -> policy.removes() == removal).isPresent();
+  }
+
+  /** Holds the registered policies, which are loaded on first use. */
   final class Policies {
     private static final List<MaskPolicy> ALL =
         ServiceLoader.load(MaskPolicy.class, MaskPolicy.class.getClassLoader()).stream()

@@ -22,6 +22,13 @@ public final class NoPruning implements MaskPolicy {
     return "federated averaging (FedAvg), nothing is pruned";
   }
 
+  @Override
+  public String describe(TrainingPlan run) {
+    return run.continuesFrom().isPresent()
+        ? "Nothing more is pruned."
+        : "The network is not pruned.";
+  }
+
   /** Here that stage only trains, so that FedAvg can have PruneFL's warm start. */
   @Override
   public List<Setting<?>> settings() {
@@ -35,7 +42,6 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public Decider begin(TrainingPlan run) {
-
     return _ -> {
       throw new IllegalStateException("Policy none never decides a mask.");
     };

@@ -4,12 +4,15 @@ import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.pruning.PruneFlDecision;
 import io.coppice.pruning.ReconfigurationSchedule;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Locale;
@@ -42,8 +45,51 @@ public final class PruneFl implements MaskPolicy {
   }
 
   @Override
+  public String describe(TrainingPlan run) {
+    return "PruneFL removes single weights while they train.";
+  }
+
+  @Override
   public List<Setting<?>> settings() {
-    return List.of(Settings.DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
+    return List.of(
+        Settings.DENSITY,
+        Settings.MAX_DENSITY,
+        Settings.INITIAL_PRUNING,
+        Settings.RECONFIGURE_EVERY,
+        Settings.MAX_DECREASE,
+        Settings.HALF_LIFE,
+        Settings.IMPORTANCE_ROUNDS,
+        Settings.IMPORTANCE_ENCODING,
+        Settings.COST);
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(
+        Settings.INITIAL_PRUNING.otherwise(PruneFl::hasWarmStart),
+        Settings.IMPORTANCE_ENCODING.otherwise(PruneFl::importanceEncoding));
+  }
+
+  /**
+   * Whether one agent trains and prunes the model alone before round 0. Private runs skip this,
+   * because the result would expose that agent's data.
+   */
+  private static boolean hasWarmStart(TrainingRun run) {
+    return run.getPrivacy() == null
+        && !DataSettings.hasTarget(run)
+        && ImportedNetwork.hasLayers(run)
+        && ImportedNetwork.density(run) == 1;
+  }
+
+  private static TensorEncoding importanceEncoding(TrainingRun run) {
+    return run.getPrivacy() == null && run.getEncoding().getBits() == 8
+        ? TensorEncoding.UFLOAT8
+        : Settings.IMPORTANCE_ENCODING.fallback().apply(run);
+  }
+
+  @Override
+  public boolean prunesSlowly() {
+    return true;
   }
 
   @Override
@@ -119,15 +165,13 @@ public final class PruneFl implements MaskPolicy {
     return isFarTooLarge ? Math.max(usual, Math.min(2 * usual, LARGEST_DOUBLE_STEP)) : usual;
   }
 
-  /** The density after a round's decision if no weight regrows. */
-  public static double leastDensity(TrainingPlan run, int round, double before) {
-    return before * (1 - decrease(run, round, run.statesCostIn(round)));
-  }
-
-  /** The density after a round's decision if weights regrow up to the run's limit. */
-  public static double mostDensity(TrainingPlan run, int round, double before) {
+  /** The density is lowest if no candidate is kept, and highest if weights regrow to the limit. */
+  @Override
+  public DensityRange densityAfter(TrainingPlan run, int round, double before) {
     double limit = bound(run.definition().getPruning(), round, run.lastRound() + 1).orElse(1);
-    return Math.max(limit, before * (1 - decrease(run, round, false)));
+    return new DensityRange(
+        before * (1 - decrease(run, round, run.statesCostIn(round))),
+        Math.max(limit, before * (1 - decrease(run, round, false))));
   }
 
   /** One agent can make a sum negative or infinite, and the run must still get its mask. */

@@ -26,6 +26,9 @@ public record PruningDecision(
     String stopReason,
     Map<String, Double> figures) {
 
+  /** The figure that states which share of the unpruned network's cost is left. */
+  public static final String COST = "cost";
+
   public PruningDecision {
     figures = Map.copyOf(figures);
   }

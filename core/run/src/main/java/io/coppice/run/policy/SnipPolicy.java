@@ -35,6 +35,13 @@ public final class SnipPolicy implements MaskPolicy {
     return new DecisionSchedule(0, 1, 0, DecisionUpload.NOTHING);
   }
 
+  /** If the model has fewer active weights than the target, all its weights become active. */
+  @Override
+  public DensityRange densityAfter(TrainingPlan run, int round, double before) {
+    double target = PolicyChecks.targetDensity(this, run.definition());
+    return DensityRange.exactly(before < target ? 1 : target);
+  }
+
   @Override
   public Decider begin(TrainingPlan run) {
     return this::decide;

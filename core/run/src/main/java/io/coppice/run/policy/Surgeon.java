@@ -3,12 +3,19 @@ package io.coppice.run.policy;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
+import io.coppice.run.Algorithm;
+import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.Optional;
 
 /**
  * Cuts whole channels of a pretrained network in one round. The algorithm {@code solve} chooses
@@ -29,9 +36,31 @@ public final class Surgeon implements MaskPolicy {
   }
 
   @Override
+  public String describe(TrainingPlan run) {
+    return "Pruning removes whole channels. Choosing them costs extra upload, but the model gets"
+        + " smaller and faster.";
+  }
+
+  @Override
+  public Removal removes() {
+    return Removal.SOLVED_CHANNELS;
+  }
+
+  @Override
+  public List<Setting<?>> settings() {
+    return List.of(Settings.MAX_SIZE, Settings.MAX_MACS);
+  }
+
+  @Override
+  public Optional<Smallest> smallest(Architecture network) {
+    CuttableChannels channels = new CuttableChannels(network.stack());
+    return Optional.of(new Smallest(channels.smallest(), channels.obstacles()));
+  }
+
+  @Override
   public void check(TrainingRun run) {
     checkArgument(
-        "solve".equals(run.getAlgorithm()),
+        Algorithm.of(run).solvesHead(),
         "Policy surgeon needs a pretrained network and algorithm solve; units cuts channels during training.");
   }
 

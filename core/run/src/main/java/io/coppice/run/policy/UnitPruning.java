@@ -12,8 +12,10 @@ import io.coppice.pruning.UnitDecision;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ModelDefinition;
@@ -21,6 +23,7 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.ToDoubleFunction;
@@ -35,10 +38,10 @@ public final class UnitPruning implements MaskPolicy {
   public static final String NAME = "units";
 
   /** The number of consecutive decisions that remove units. */
-  public static final int DECISIONS = 6;
+  private static final int DECISIONS = 6;
 
   /** Shortest run in which each decision gets a round of its own. */
-  public static final int MIN_ROUNDS = 8;
+  private static final int MIN_ROUNDS = 8;
 
   /** Largest share of a layer's units that one decision cuts. */
   private static final double MAX_DECREASE = 0.5;
@@ -69,13 +72,38 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   @Override
+  public String describe(TrainingPlan run) {
+    Double share = run.definition().getPruning().getTargetCost();
+    return "Pruning removes whole neurons and channels"
+        + (share == null
+            ? ", until the model fits the size limit."
+            : ", until about %.0f %% of the network is left.".formatted(100 * share));
+  }
+
+  @Override
+  public Removal removes() {
+    return Removal.UNITS;
+  }
+
+  @Override
+  public List<Setting<?>> settings() {
+    return List.of(
+        Settings.SHARE, Settings.RECONFIGURE_EVERY, Settings.MAX_SIZE, Settings.MAX_MACS);
+  }
+
+  @Override
+  public List<Setting<?>> dependentDefaults() {
+    return List.of(Settings.SHARE.otherwise(run -> SizeLimit.of(run).isSet() ? null : 0.2));
+  }
+
+  @Override
+  public int minRounds() {
+    return MIN_ROUNDS;
+  }
+
+  @Override
   public void check(TrainingRun run) {
     PolicyChecks.noInitialPruning(this, run);
-    checkArgument(
-        run.getRounds() >= MIN_ROUNDS,
-        "Policy units cuts in several steps, so the run needs at least %d rounds, not %d.",
-        MIN_ROUNDS,
-        run.getRounds());
     checkArgument(
         ImportedNetwork.hasLayers(run),
         "Policy units needs to know the network's layers, which an .npz file does not have; use"
@@ -108,6 +136,13 @@ public final class UnitPruning implements MaskPolicy {
         first, every, first + (waits + DECISIONS - 1) * every, DecisionUpload.NOTHING);
   }
 
+  /** The schedule allows for a late first cut, so an early one also ends the pruning early. */
+  @Override
+  public int lastPruningIfStartedBy(TrainingPlan run, int round) {
+    return Math.min(
+        lastPruning(run.definition()), round + (DECISIONS - 1) * run.decisions().every());
+  }
+
   @Override
   public Decider begin(TrainingPlan run) {
     return new Cut(run);
@@ -128,11 +163,11 @@ public final class UnitPruning implements MaskPolicy {
         / UnitDecision.cost(units, units.all(), costs);
   }
 
-  /** What remains of a network under the smallest size limit that it can meet. */
-  public static LayerStack least(Architecture network) {
+  @Override
+  public Optional<Smallest> smallest(Architecture network) {
     Units units = Units.of(network.stack());
-    return units.compact(
-        least(units, blocks(units), minimums(units, network.classes())), network.stack());
+    BitSet kept = least(units, blocks(units), minimums(units, network.classes()));
+    return Optional.of(new Smallest(units.compact(kept, network.stack()), units.obstacles()));
   }
 
   /** The width below which a layer is a bottleneck: four features for each bit of the answer. */
@@ -315,7 +350,8 @@ public final class UnitPruning implements MaskPolicy {
 
     private PruningDecision decision(UnitDecision.Result result, Map<String, Double> own) {
       Map<String, Double> figures = new HashMap<>(own);
-      figures.put("cost", UnitDecision.cost(units, result.active(), costs) / fullCost);
+      figures.put(
+          PruningDecision.COST, UnitDecision.cost(units, result.active(), costs) / fullCost);
       figures.put("units", (double) result.active().cardinality());
       return PruningDecision.of(
               masks.mask(result.active()), result.reachesBound() ? "bound" : "exhausted")

@@ -15,7 +15,6 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
-import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
@@ -84,8 +83,6 @@ public final class Settings {
 
   /** The fewest neurons in a hidden layer of the network for tables. */
   public static final int MIN_WIDTH = 4;
-
-  private static final String PRUNEFL = "prunefl";
 
   private static final List<Setting<?>> DECLARED = new ArrayList<>();
 
@@ -475,7 +472,7 @@ public final class Settings {
                   SettingType.text("a policy that 'coppice policies' lists"),
                   "prunefl; magnitude for an .npz model with a density, none for a table, units in most other private runs (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
-              .otherwise(_ -> PRUNEFL)
+              .otherwise(_ -> "prunefl")
               .alwaysShown());
 
   public static final Setting<Integer> RECONFIGURE_EVERY =
@@ -519,12 +516,7 @@ public final class Settings {
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
                   "0.2",
                   "Share of the network's cost that units leaves without a size limit")
-              .in("pruning.targetCost")
-              .otherwise(
-                  run ->
-                      run.getPruning().getPolicy().equals("units") && !SizeLimit.of(run).isSet()
-                          ? 0.2
-                          : null));
+              .in("pruning.targetCost"));
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       addDependent(
@@ -545,13 +537,7 @@ public final class Settings {
                   "true with prunefl in an open run, but not with data.target, or a pruned or .npz model",
                   "Whether one agent trains and prunes the model before round 0; with policy none it only trains")
               .in("initialPruning")
-              .otherwise(
-                  run ->
-                      run.getPrivacy() == null
-                          && !DataSettings.hasTarget(run)
-                          && ImportedNetwork.hasLayers(run)
-                          && ImportedNetwork.density(run) == 1
-                          && run.getPruning().getPolicy().equals(PRUNEFL)));
+              .otherwise(_ -> false));
 
   public static final Setting<Integer> INITIAL_SAMPLES =
       add(
@@ -637,7 +623,7 @@ public final class Settings {
               TensorEncoding.INT64),
           "ufloat8 for prunefl with 8 bits, else encoding.delta; int64 in a private run",
           "Encoding of importance from agents",
-          Settings::importanceEncoding);
+          run -> run.getPrivacy() == null ? run.getEncoding().getDelta() : TensorEncoding.INT64);
 
   public static final Setting<Boolean> CLIP =
       addFixed(
@@ -763,16 +749,6 @@ public final class Settings {
     return Math.round(decay * 1e6) / 1e6;
   }
 
-  private static TensorEncoding importanceEncoding(TrainingRun run) {
-    if (run.getPrivacy() != null) {
-      return TensorEncoding.INT64;
-    }
-
-    return run.getEncoding().getBits() == 8 && run.getPruning().getPolicy().equals("prunefl")
-        ? TensorEncoding.UFLOAT8
-        : run.getEncoding().getDelta();
-  }
-
   /** All agents wait for the one that prunes, and the steps of a large network take long. */
   private static int decideEvery(TrainingRun run) {
     int every = run.getPruning().getReconfigureEvery();
@@ -799,20 +775,9 @@ public final class Settings {
     return add(Setting.optional(key, type, byDefault, about).otherwise(fallback));
   }
 
-  /** Declares a setting, whose default each algorithm may replace. */
-  private static <T> Setting<T> add(Setting<T> general) {
-    Setting<T> setting = general.otherwise(run -> ofAlgorithm(general, run).fallback().apply(run));
+  private static <T> Setting<T> add(Setting<T> setting) {
     DECLARED.add(setting);
     return setting;
-  }
-
-  @SuppressWarnings("unchecked") // settings with the same key have the same type
-  private static <T> Setting<T> ofAlgorithm(Setting<T> general, TrainingRun run) {
-    return Algorithm.of(run).dependentDefaults().stream()
-        .filter(setting -> setting.key().equals(general.key()))
-        .map(setting -> (Setting<T>) setting)
-        .findFirst()
-        .orElse(general);
   }
 
   /**

@@ -3,7 +3,7 @@ package io.coppice.run.view;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.PruningDecision;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.PolicyFigure;
@@ -16,7 +16,7 @@ import java.util.OptionalDouble;
  * @param effectiveRound first round under this mask
  * @param keptPerLayer active weights per prunable layer
  * @param activeParameters including parameters that cannot be pruned
- * @param cost share of the full network's cost, under policy units
+ * @param cost share of the full network's cost, if the policy states it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record MaskSize(
@@ -34,12 +34,10 @@ public record MaskSize(
         mask.getEffectiveRound(),
         mask.getLayers().stream().mapToInt(LayerMask::getKept).toArray(),
         mask.getActiveParameters(),
-        !run.definition().getPruning().getPolicy().equals(UnitPruning.NAME)
-            ? OptionalDouble.empty()
-            : mask.getFigures().stream()
-                .filter(figure -> figure.getName().equals("cost"))
-                .mapToDouble(PolicyFigure::getValue)
-                .findFirst());
+        mask.getFigures().stream()
+            .filter(figure -> figure.getName().equals(PruningDecision.COST))
+            .mapToDouble(PolicyFigure::getValue)
+            .findFirst());
   }
 
   /** The size of a full mask. */

@@ -4,12 +4,9 @@ import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Magnitude;
+import io.coppice.run.policy.DensityRange;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.SnipPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -58,7 +55,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     int size = run.layout().size();
     List<Integer> lastLengths = run.updateRules().getLastLengths();
     int usualRounds = settings.getRounds() - lastLengths.size();
-    double density = isLeast && run.firstRound() < 0 ? 0 : ImportedNetwork.density(settings);
+    MaskPolicy policy = MaskPolicy.of(settings);
+    double density = isLeast && run.firstRound() < 0 ? 0 : policy.initialDensity(run);
     double lastDelta = 0;
     double deltaBytes = 0;
     double aggregateBytes = 0;
@@ -74,7 +72,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
       aggregateBytes += repeats * run.aggregateBytes(values);
       if (run.newMaskAfter(round)) {
         uploads += run.uploadsImportanceIn(round) ? repeats * size : 0;
-        density = densityAfter(run, round, density, isLeast);
+        DensityRange range = policy.densityAfter(run, round, density);
+        density = isLeast ? range.least() : range.most();
         masks += repeats;
       }
     }
@@ -102,22 +101,6 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
         // A keeper recomputes each sum from all updates, but its partner has sent two of them.
         new Traffic(2 * updates, download + (senders - 2) * updates + uploadSums),
         download + senders * updates + uploadSums + checkpoints + envelopes);
-  }
-
-  private static double densityAfter(TrainingPlan run, int round, double before, boolean isLeast) {
-    TrainingRun settings = run.definition();
-    PruningPolicy policy = settings.getPruning();
-    return switch (MaskPolicy.named(policy.getPolicy())) {
-      case PruneFl _ ->
-          isLeast
-              ? PruneFl.leastDensity(run, round, before)
-              : PruneFl.mostDensity(run, round, before);
-      case Magnitude _, SnipPolicy _ -> {
-        double kept = Math.min(1, policy.getTargetDensity() / ImportedNetwork.density(settings));
-        yield before * Math.pow(kept, 1.0 / run.decisions().count());
-      }
-      default -> isLeast ? 0 : 1;
-    };
   }
 
   private static double bytes(TensorEncoding encoding, double values) {

@@ -22,8 +22,8 @@ import io.coppice.run.EvaluationRecords;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Surgeon;
-import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
@@ -842,8 +842,9 @@ public final class RunView implements AutoCloseable {
   /** Such a run cuts until the model fits, so no model with more weights than the last one does. */
   private boolean cutsToSizeLimit() {
     return SizeLimit.of(run.definition()).isSet()
-        && List.of(UnitPruning.NAME, Surgeon.NAME)
-            .contains(run.definition().getPruning().getPolicy());
+        && MaskPolicy.find(run.definition())
+            .filter(policy -> policy.uses(Settings.MAX_SIZE))
+            .isPresent();
   }
 
   /**

@@ -29,6 +29,8 @@ import io.coppice.run.UpdateLimits;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AbsenceReason;
@@ -98,7 +100,7 @@ public final class Solve extends NetworkAlgorithm {
   }
 
   private static boolean cuts(TrainingRun run) {
-    return Surgeon.NAME.equals(run.getPruning().getPolicy());
+    return MaskPolicy.removes(run, Removal.SOLVED_CHANNELS);
   }
 
   private static Solver solver(TrainingPlan run, int round) {

@@ -6,6 +6,7 @@ import io.coppice.common.random.SplitMix64;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
+import io.coppice.run.policy.DensityRange;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.PruningDecision;
 import io.coppice.run.policy.RoundOutcome;
@@ -48,6 +49,16 @@ public final class RandomSparse implements MaskPolicy {
   @Override
   public Mask initialMask(TrainingPlan run, float[] parameters) {
     return draw(run, RunDefinition.INITIAL_PRUNING_ROUND);
+  }
+
+  @Override
+  public double initialDensity(TrainingPlan run) {
+    return run.definition().getPruning().getTargetDensity();
+  }
+
+  @Override
+  public DensityRange densityAfter(TrainingPlan run, int round, double before) {
+    return DensityRange.exactly(initialDensity(run));
   }
 
   @Override
