@@ -10,10 +10,9 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.run.RoundTraffic;
 import io.coppice.run.TrainingPlan;
-import io.coppice.schemas.ShardKind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -136,9 +135,8 @@ final class CoalitionDefaults {
       return;
     }
     TrainingPlan run = TrainingPlan.of(new DefinitionBuilder(draft).build(), 0);
-    long bytes =
-        2 * run.deltaBytes(run.layout().size())
-            + (run.accumulatesImportance() ? bytes(run, ShardKind.IMPORTANCE) : 0);
+    long importance = run.accumulatesImportance() ? (long) RoundTraffic.importanceBytes(run) : 0;
+    long bytes = 2 * run.deltaBytes(run.layout().size()) + importance;
     long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
     if (minutes > 1 && run.algorithm().trainsNetwork()) {
       long millis = Duration.ofMinutes(minutes).toMillis();
@@ -148,9 +146,5 @@ final class CoalitionDefaults {
           .ifPresent(
               _ -> draft.choose(PARTNER_PATIENCE, millis, "a keeper uploads as much as an agent"));
     }
-  }
-
-  private static long bytes(TrainingPlan run, ShardKind kind) {
-    return LogTensors.encoding(run.encoding(kind)).bytes(run.layout().size());
   }
 }

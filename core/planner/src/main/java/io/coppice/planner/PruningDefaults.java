@@ -16,7 +16,6 @@ import io.coppice.common.Figures;
 import io.coppice.data.DataKind;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
@@ -29,8 +28,7 @@ import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.PruningPolicy;
-import io.coppice.schemas.ShardKind;
+import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -270,24 +268,12 @@ final class PruningDefaults {
    * pruning.
    */
   static Optional<Diagnostic> tooShort(TrainingPlan run) {
-    PruningPolicy pruning = run.definition().getPruning();
+
     if (!MaskPolicy.of(run.definition()).prunesSlowly() || run.firstRound() < 0) {
       return Optional.empty();
     }
-    double importance =
-        LogTensors.encoding(run.encoding(ShardKind.IMPORTANCE)).bytesPerValue()
-            / LogTensors.encoding(run.encoding(ShardKind.DELTA)).bytesPerValue();
     int rounds = run.definition().getRounds();
-    double density = 1;
-    double upload = 0; // in units of one unpruned update
-    for (int round = 0; round < rounds; round++) {
-      upload += density;
-      if (run.uploadsImportanceIn(round)) {
-        upload += importance;
-        density *= 1 - pruning.getMaxDecrease();
-      }
-    }
-    double saving = 1 - upload / rounds;
+    double saving = RunCosts.bestUploadSaving(run);
     return saving >= MIN_SAVING
         ? Optional.empty()
         : Optional.of(

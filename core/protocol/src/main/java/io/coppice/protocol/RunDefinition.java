@@ -188,11 +188,17 @@ public class RunDefinition {
    * @param mask the round's mask; its bitmaps are not read
    */
   public UpdateShape shape(int round, MaskPublished mask) {
+    return new UpdateShape(
+        shards(ShardKind.DELTA),
+        deltaValues(round, mask.getActiveParameters()),
+        uploadValues(round));
+  }
+
+  /** The length of a round's delta. Some algorithms send other sums in their last rounds. */
+  public int deltaValues(int round, int activeParameters) {
     List<Integer> last = updateRules().getLastLengths();
     long index = (long) round - definition.getRounds() + last.size();
-    int delta =
-        index >= 0 && index < last.size() ? last.get((int) index) : mask.getActiveParameters();
-    return new UpdateShape(shards(ShardKind.DELTA), delta, uploadValues(round));
+    return index >= 0 && index < last.size() ? last.get((int) index) : activeParameters;
   }
 
   /** The length of the longest delta or upload in any round. */
@@ -209,7 +215,13 @@ public class RunDefinition {
 
   /** The length of a round's upload: any importance, followed by any validation sums. */
   public int uploadValues(int round) {
-    return (uploadsImportanceIn(round) ? layout.size() : 0) + updateRules().getValidationValues();
+    return (uploadsImportanceIn(round) ? importanceValues() : 0)
+        + updateRules().getValidationValues();
+  }
+
+  /** The length of the importance that an agent uploads for a pruning decision. */
+  public int importanceValues() {
+    return layout.size();
   }
 
   /**

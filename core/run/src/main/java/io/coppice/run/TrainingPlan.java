@@ -23,7 +23,6 @@ import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.MeasuredCost;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordCopies;
-import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRules;
 import java.util.List;
@@ -327,12 +326,8 @@ public final class TrainingPlan extends RunDefinition {
    * grows as the link slows, so that no speed makes it pay to prune everything.
    */
   public CostModel cost(CostProfile profile) {
-    double perWeight =
-        LogTensors.encoding(encoding(ShardKind.DELTA)).bytesPerValue()
-            + LogTensors.encoding(aggregateEncoding(ShardKind.DELTA)).bytesPerValue();
-    double perDecision =
-        LogTensors.encoding(encoding(ShardKind.IMPORTANCE)).bytesPerValue() * layout().size()
-            + layout().prunableSize() / 8.0;
+    double perWeight = RoundTraffic.bytesPerParameter(this);
+    double perDecision = RoundTraffic.importanceBytes(this) + RoundTraffic.maskBytes(this);
     double fixed =
         perWeight * (layout().size() - layout().prunableSize()) + perDecision / decisions().every();
     return new CostModel(

@@ -8,14 +8,11 @@ import io.coppice.common.model.Mask;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.RoundTraffic;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.UnitPruning;
-import io.coppice.schemas.MaskPublished;
-import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.TensorEncoding;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -125,21 +122,16 @@ public record PruningSavings(String title, List<Row> rows, String note) {
     List<RoundProgress> rounds = summed(view);
     for (RoundProgress round : rounds) {
       int number = round.round();
-      long values = run.deltaBytes(values(run, number, view.maskIn(number)));
-      long importance =
-          run.uploadsImportanceIn(number)
-              ? bytes(run.encoding(ShardKind.IMPORTANCE), run.layout().size())
-              : 0;
-      // Agents report their bytes, so the rest are signatures and keys.
-      long header = Math.max(0, round.bytesUp() / round.contributors() - values - importance);
-      pruned = pruned.plus(traffic(run, round, view.maskIn(number), importance, header));
-      if (run.newMaskAfter(number)) {
-        long masks = (long) round.contributors() * run.layout().prunableSize() / Byte.SIZE;
-        pruned = pruned.plus(new Traffic(0, masks));
-      }
-      // A pretrained network needs its first round only to prune.
+      RoundTraffic actual = RoundTraffic.of(run, number, view.maskIn(number).activeParameters());
+      // Agents report how many bytes they have sent. What exceeds the vectors is signatures and
+      // keys.
+      long header = Math.max(0, round.bytesUp() / round.contributors() - (long) actual.update());
+      pruned = pruned.plus(traffic(run, round.contributors(), actual, header));
+      // Without pruning, a pretrained network would skip the round that only chooses its channels.
       if (run.algorithm().predictsAfter(run, number)) {
-        unpruned = unpruned.plus(traffic(run, round, MaskSize.full(run.layout()), 0, header));
+        unpruned =
+            unpruned.plus(
+                traffic(run, round.contributors(), RoundTraffic.unpruned(run, number), header));
       }
     }
     long proposal =
@@ -154,25 +146,17 @@ public record PruningSavings(String title, List<Row> rows, String note) {
             Figures::bytes));
   }
 
-  /** A keeper sends as many values as an agent, and reads what the other partners have sent. */
-  private static Traffic traffic(
-      TrainingPlan run, RoundProgress round, MaskSize mask, long importance, long header) {
-    int values = values(run, round.round(), mask);
+  /**
+   * The bytes of all agents and keepers in one round.
+   *
+   * @param header the bytes that each agent sends besides its vectors
+   */
+  private static Traffic traffic(TrainingPlan run, int agents, RoundTraffic round, long header) {
     int keepers = run.keepers().size();
-    long vector = run.deltaBytes(values) + importance;
-    long up = round.contributors() * (vector + header) + keepers * vector;
-    long aggregate = run.aggregateBytes(values);
-    return new Traffic(up, round.contributors() * aggregate + keepers * (up - 2 * vector - header));
-  }
-
-  private static int values(TrainingPlan run, int round, MaskSize mask) {
-    MaskPublished size = new MaskPublished();
-    size.setActiveParameters(mask.activeParameters());
-    return run.shape(round, size).deltaValues();
-  }
-
-  private static long bytes(TensorEncoding encoding, int values) {
-    return LogTensors.encoding(encoding).bytes(values);
+    double readByKeeper = round.readByKeeper(agents + keepers) + (agents - 1) * header;
+    return new Traffic(
+        (long) ((agents + keepers) * round.update()) + agents * header,
+        (long) (agents * (round.aggregate() + round.mask()) + keepers * readByKeeper));
   }
 
   private static List<Row> size(TrainedModel model) {

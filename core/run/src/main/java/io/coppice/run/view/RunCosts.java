@@ -1,14 +1,12 @@
 package io.coppice.run.view;
 
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.protocol.LogTensors;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.RoundTraffic;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.DensityRange;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.ShardKind;
-import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
@@ -50,61 +48,71 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     return of(run, rounds, agents, true);
   }
 
-  private static RunCosts of(TrainingPlan run, int rounds, double agents, boolean isLeast) {
-    TrainingRun settings = run.definition();
-    int size = run.layout().size();
-    List<Integer> lastLengths = run.updateRules().getLastLengths();
-    int usualRounds = settings.getRounds() - lastLengths.size();
-    MaskPolicy policy = MaskPolicy.of(settings);
-    double density = isLeast && run.firstRound() < 0 ? 0 : policy.initialDensity(run);
-    double lastDelta = 0;
-    double deltaBytes = 0;
-    double aggregateBytes = 0;
-    double uploads = (double) rounds * run.updateRules().getValidationValues();
-    double masks = 1;
+  /**
+   * The share of an agent's upload that pruning saves at best, if the run starts with all weights.
+   * It is negative if the importance costs more than pruning saves.
+   */
+  public static double bestUploadSaving(TrainingPlan run) {
+    int rounds = run.lastRound() + 1;
+    return 1
+        - follow(run, rounds, 1, true).total().update()
+            / (rounds * RoundTraffic.unpruned(run, 0).update());
+  }
+
+  /** The traffic of some rounds together, and that of the last one. */
+  private record Rounds(RoundTraffic total, RoundTraffic last) {}
+
+  /** Adds up the first rounds, following the policy's lowest or highest densities. */
+  private static Rounds follow(
+      TrainingPlan run, int rounds, double initialDensity, boolean isLeast) {
+    MaskPolicy policy = MaskPolicy.of(run.definition());
     int followed = Math.min(rounds, MAX_FOLLOWED_ROUNDS);
-    double repeats = (double) rounds / followed;
+    double density = initialDensity;
+    RoundTraffic total = RoundTraffic.NONE;
+    RoundTraffic last = RoundTraffic.NONE;
     for (int round = 0; round < followed; round++) {
-      double active = size - (1 - density) * run.layout().prunableSize();
-      int values = round < usualRounds ? (int) active : lastLengths.get(round - usualRounds);
-      lastDelta = run.deltaBytes(values);
-      deltaBytes += repeats * lastDelta;
-      aggregateBytes += repeats * run.aggregateBytes(values);
+      int active = (int) (run.layout().size() - (1 - density) * run.layout().prunableSize());
+      last = RoundTraffic.of(run, round, active);
+      total = total.plus((double) rounds / followed, last);
       if (run.newMaskAfter(round)) {
-        uploads += run.uploadsImportanceIn(round) ? repeats * size : 0;
         DensityRange range = policy.densityAfter(run, round, density);
         density = isLeast ? range.least() : range.most();
-        masks += repeats;
       }
     }
-    double updates = deltaBytes + bytes(run.encoding(ShardKind.IMPORTANCE), uploads);
-    double uploadSums = bytes(run.aggregateEncoding(ShardKind.IMPORTANCE), uploads);
-    double model = (double) Float.BYTES * size;
+    return new Rounds(total, last);
+  }
+
+  private static RunCosts of(TrainingPlan run, int rounds, double agents, boolean isLeast) {
+    TrainingRun settings = run.definition();
+    // A warm start before round 0 may prune any number of weights.
+    double density =
+        isLeast && run.firstRound() < 0 ? 0 : MaskPolicy.of(settings).initialDensity(run);
+    Rounds forecast = follow(run, rounds, density, isLeast);
+    RoundTraffic total = forecast.total();
+    double model = (double) Float.BYTES * run.layout().size();
     double firstModel = settings.getModel() == null ? 0 : model;
-    double download = firstModel + aggregateBytes + masks * (size / 8.0);
+    double download = firstModel + RoundTraffic.maskBytes(run) + total.aggregate() + total.mask();
 
     double asked = Math.min(1, agents / settings.getParticipation().getExpectedAgents());
     double senders = agents + run.keepers().size(); // a keeper uploads as much as an agent
-    // A new mask gets a checkpoint at most every ten rounds. Compaction may leave only the last
-    // one.
+    // Besides the regular checkpoints, a new mask causes one at most every ten rounds. Kafka's log
+    // compaction may delete all but the last.
     int earlier =
-        (rounds - 1) / settings.getCheckpointEvery() + Math.min((int) masks - 1, rounds / 10);
+        (rounds - 1) / settings.getCheckpointEvery()
+            + Math.min(run.decisions().count(), rounds / 10);
     double checkpoints =
         firstModel + (isLeast ? 1 : 1 + earlier) * model * (1 + run.momentsPerParameter());
     double envelopes = isLeast ? 0 : senders * rounds * ENVELOPE_BYTES;
-    // Even without a keeper, a partner repeats the mask decisions and the last sum. A bare agent
-    // does not.
+    // A partner verifies the mask decisions and the last round's sum, even if it has no keeper.
+    // Open runs with known layers are forecast for plain agents, which verify nothing.
     double checks =
-        run.isPrivate() || !run.hasLayers() ? uploadSums + (senders - 1) * lastDelta : 0;
+        run.isPrivate() || !run.hasLayers()
+            ? total.uploadSum() + (senders - 1) * forecast.last().delta()
+            : 0;
     return new RunCosts(
-        new Traffic(asked * updates, download + checks),
-        // A keeper recomputes each sum from all updates, but its partner has sent two of them.
-        new Traffic(2 * updates, download + (senders - 2) * updates + uploadSums),
-        download + senders * updates + uploadSums + checkpoints + envelopes);
-  }
-
-  private static double bytes(TensorEncoding encoding, double values) {
-    return values * LogTensors.encoding(encoding).bytes((int) MB) / MB;
+        new Traffic(asked * total.update(), download + checks),
+        new Traffic(2 * total.update(), download + total.readByKeeper(senders) + total.uploadSum()),
+        download + senders * total.update() + total.uploadSum() + checkpoints + envelopes);
   }
 
   /**
