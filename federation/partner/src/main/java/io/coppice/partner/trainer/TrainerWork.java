@@ -10,6 +10,7 @@ import io.coppice.learning.training.LocalUpdate;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.ClientUpdate;
+import io.coppice.run.ImportanceSum;
 import io.coppice.run.RoundingCheck;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
@@ -39,12 +40,7 @@ final class TrainerWork {
   private final Notifier say;
   private final long weight;
   private final RoundingCheck rounding;
-
-  /**
-   * Each weight's importance for pruning: its scaled squared gradient, summed over the rounds since
-   * the last upload. It is null if nothing has accumulated.
-   */
-  private float[] importance;
+  private final ImportanceSum importance;
 
   TrainerWork(
       TrainingPlan run, Trainer trainer, TrainerSamples samples, int sampleCount, Notifier say) {
@@ -53,6 +49,7 @@ final class TrainerWork {
     this.samples = samples;
     this.say = say;
     rounding = new RoundingCheck(run);
+    importance = new ImportanceSum(run);
     weight =
         run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
             ? sampleCount
@@ -86,7 +83,7 @@ final class TrainerWork {
         samples.batches(number),
         run.learningRate(number),
         run.classWeights(),
-        run.accumulatesImportance() || run.uploadsIn(number));
+        importance.isNeededIn(number));
   }
 
   private static BitSet pruned(Mask mask) {
@@ -125,17 +122,12 @@ final class TrainerWork {
   }
 
   private Optional<float[]> upload(RunModel model, float[] gradients) {
-    float[] sum = importance == null ? new float[gradients.length] : importance;
+    float[] sum = importance.targetIn(model.nextRound());
     int samples = run.samplesPerRound();
     for (int i = 0; i < sum.length; i++) {
       sum[i] += gradients[i] * gradients[i] * samples;
     }
-    if (!run.uploadsIn(model.nextRound())) {
-      importance = sum;
-      return Optional.empty();
-    }
-    importance = null;
-    return Optional.of(sum);
+    return importance.upload(model.nextRound());
   }
 
   private ClientUpdate clipped(RunModel model) {

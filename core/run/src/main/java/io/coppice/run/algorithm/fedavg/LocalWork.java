@@ -10,6 +10,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.ImportanceSum;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
@@ -17,7 +18,6 @@ import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.UpdateWeights;
 import java.security.SecureRandom;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -36,12 +36,7 @@ final class LocalWork implements ClientWork {
   private final Device device;
   private final BatchSequence batches;
   private final LocalTraining training;
-
-  /**
-   * Importance since the last upload, all parameters in layout order; null if it is not
-   * accumulated.
-   */
-  private final float[] accumulated;
+  private final ImportanceSum importance;
 
   private List<Network.LayerChoice> choices = List.of();
 
@@ -54,7 +49,7 @@ final class LocalWork implements ClientWork {
 
     this.training = run.definition().getTraining();
     this.batches = new BatchSequence(data.train().size(), run.definition().getSeed(), agentId);
-    this.accumulated = run.accumulatesImportance() ? new float[run.layout().size()] : null;
+    this.importance = new ImportanceSum(run);
   }
 
   @Override
@@ -84,10 +79,7 @@ final class LocalWork implements ClientWork {
    */
   private ClientUpdate train(RunModel model, Turn turn) throws InterruptedException {
     int round = model.nextRound();
-    boolean upload = run.uploadsIn(round);
     int[] samples = samples(round);
-    float[] importance =
-        upload && accumulated == null ? new float[run.layout().size()] : accumulated;
     return device.train(
         run,
         trainer -> {
@@ -100,7 +92,7 @@ final class LocalWork implements ClientWork {
                   model.parameters(),
                   model.mask(),
                   run.learningRate(round),
-                  importance,
+                  importance.targetIn(round),
                   () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
           double seconds = ClientUpdate.secondsSince(start);
           int steps = update.steps();
@@ -116,7 +108,7 @@ final class LocalWork implements ClientWork {
               seconds,
               new Values.Mean(
                   update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
-              upload ? Optional.of(uploaded(importance)) : Optional.empty(),
+              importance.upload(round),
               Optional.empty());
         });
   }
@@ -137,15 +129,6 @@ final class LocalWork implements ClientWork {
     return run.isPrivate()
         ? SECRET.ints(run.samplesPerRound(), 0, data.train().size()).toArray()
         : batches.indices(round, training.getLocalSteps(), training.getBatchSize());
-  }
-
-  /** The importance that the run asks for. Accumulated importance restarts from zero. */
-  private float[] uploaded(float[] gathered) {
-    float[] importance = gathered.clone();
-    if (gathered == accumulated) {
-      Arrays.fill(accumulated, 0f);
-    }
-    return importance;
   }
 
   @Override

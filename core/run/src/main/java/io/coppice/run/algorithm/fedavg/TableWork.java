@@ -9,6 +9,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
+import io.coppice.run.ImportanceSum;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
@@ -32,9 +33,7 @@ final class TableWork implements ClientWork {
   private final Device device;
 
   private final ClippedTrainer trainer;
-
-  /** The importance since the last upload, for all parameters in layout order. */
-  private final float[] importance;
+  private final ImportanceSum importance;
 
   TableWork(TrainingPlan run, String agentId, AgentData data, Device device) {
     this.run = run;
@@ -44,7 +43,7 @@ final class TableWork implements ClientWork {
     this.heldOut = data.holdOut().map(Dataset::cached);
     this.device = device;
     this.trainer = new ClippedTrainer(run.architecture(), run.loss(), training.getBatchSize());
-    this.importance = new float[run.layout().size()];
+    this.importance = new ImportanceSum(run);
   }
 
   @Override
@@ -71,7 +70,7 @@ final class TableWork implements ClientWork {
             model.parameters(),
             model.mask(),
             run.learningRate(round),
-            run.accumulatesImportance() || run.uploadsImportanceIn(round) ? importance : null,
+            importance.targetIn(round),
             () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
     double seconds = ClientUpdate.secondsSince(start);
     LocalWork.checkSpeed(update.steps(), training.getLocalSteps(), seconds, turn);
@@ -88,15 +87,11 @@ final class TableWork implements ClientWork {
         Optional.empty());
   }
 
-  /** Puts any importance that is due before the validation errors. It then restarts from zero. */
+  /** Returns the round's upload: any importance that is due, followed by the validation errors. */
   private float[] upload(int round, float[] errors) {
-    if (!run.uploadsImportanceIn(round)) {
-      return errors;
-    }
-    float[] upload =
-        FloatBuffer.allocate(run.uploadValues(round)).put(importance).put(errors).array();
-    Arrays.fill(importance, 0);
-    return upload;
+    FloatBuffer upload = FloatBuffer.allocate(run.uploadValues(round));
+    importance.upload(round).ifPresent(upload::put);
+    return upload.put(errors).array();
   }
 
   private float[] validate(RunModel model, Dataset rows) {
