@@ -464,7 +464,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
         && !run.hasDifferentialPrivacy()
         && update.round() < run.trainingRounds()) {
       RoundingCheck.clipping(run, update.round(), model.mask(), mean.floats())
-          .ifPresent(warning -> LOG.warn(warning.text()));
+          .ifPresent(work::warn);
     }
     return encoder.blinded(
         sorted,

@@ -1,10 +1,12 @@
 package io.coppice.run;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.engine.Network;
 import io.coppice.pruning.CostModel;
 import java.util.List;
 import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
+import org.slf4j.LoggerFactory;
 
 /** What one agent computes in one run. After a restart, a new instance continues in any round. */
 public interface ClientWork extends AutoCloseable {
@@ -24,6 +26,11 @@ public interface ClientWork extends AutoCloseable {
   /** How the prunable layers were computed in the last round, for the agent's metrics. */
   default List<Network.LayerChoice> choices() {
     return List.of();
+  }
+
+  /** Warns the owner about an update. The text depends on the data, so it must stay local. */
+  default void warn(Diagnostic warning) {
+    LoggerFactory.getLogger(getClass()).warn(warning.text());
   }
 
   @Override

@@ -108,7 +108,8 @@ final class TrainerWork {
             .decayed(model.parameters(), model.mask(), run.weightDecay(round.number()))
             .activeDelta();
     if (run.isPrivate()) {
-      warnOfRange(round.number(), model.mask(), delta);
+      // A trainer's own optimiser may ignore the run's learning rate, and take tiny steps.
+      rounding.drowning(round.number(), model.mask(), delta).ifPresent(say);
     }
     return new ClientUpdate(
         round.number(),
@@ -198,15 +199,6 @@ final class TrainerWork {
         "The trainer returned %d values, but the network has %d.",
         length,
         run.layout().size());
-  }
-
-  /**
-   * Warns if an update is too small or too large for its fixed-point encoding. That can happen if a
-   * trainer's own optimiser ignores the run's learning rate.
-   */
-  private void warnOfRange(int round, Mask mask, float[] delta) {
-    RoundingCheck.clipping(run, round, mask, delta).ifPresent(say);
-    rounding.drowning(round, mask, delta).ifPresent(say);
   }
 
   private void warnOfClipping(int round, long count) {

@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.Workload;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
@@ -178,6 +179,11 @@ public final class TrainerWorkload implements Workload {
         run.continuesFrom().ifPresent(from -> checkLabels(tester, from, model));
       }
       return Optional.of(inTurn(run, () -> work.compute(model)));
+    }
+
+    @Override
+    public void warn(Diagnostic warning) {
+      say.accept(warning);
     }
 
     private void checkLabels(Tester tester, EarlierRound from, RunModel model) {
