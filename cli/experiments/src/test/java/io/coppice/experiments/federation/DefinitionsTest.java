@@ -11,6 +11,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.statistics.TableHistograms;
+import io.coppice.planner.Continuation;
 import io.coppice.planner.DataDefaults;
 import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
@@ -20,13 +21,16 @@ import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.planner.SettingsText;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.Algorithm;
 import io.coppice.run.LogData;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
@@ -215,6 +219,86 @@ class DefinitionsTest {
         start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx | -
         """
         .lines();
+  }
+
+  /** The protocol itself knows the name of the policy none, so that one cannot be renamed. */
+  static Stream<String> policies() {
+    return MaskPolicy.all().stream()
+        .map(MaskPolicy::name)
+        .filter(
+            name ->
+                !name.equals(RunDefinition.NO_PRUNING) && !name.startsWith(RenamedPolicy.PREFIX));
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @MethodSource("policies")
+  void aPolicyUnderAnotherNameGetsTheSameDefinitionForecastAndText(String policy) {
+    String renamed = MaskPolicy.named(RenamedPolicy.PREFIX + policy).name();
+    String options = MaskPolicy.named(policy).needsDensity() ? " pruning.density=0.1" : "";
+    List<String> cases =
+        """
+        demo iid | small | POLICY
+        demo iid | images | POLICY
+        compare iid | small | POLICY
+        check iid | photos | POLICY
+        check iid | photos | POLICY max-size=1kB
+        start 3 OPTIONAL | none | POLICY privacy=false
+        start 3 OPTIONAL | none | POLICY rounds=5
+        start 3 OPTIONAL | none | POLICY rounds=50
+        start 3 OPTIONAL | none | POLICY max-size=30kB
+        start 3 OPTIONAL | none | POLICY max-size=1kB
+        start 3 OPTIONAL | none | POLICY model.file=ONNX/resnet8.onnx
+        start 3 OPTIONAL | none | POLICY model.file=NPZ
+        start 3 OPTIONAL | small | POLICY max-macs=500
+        start 3 OPTIONAL | images | POLICY pruning.share=0.4 | -
+        start 3 OPTIONAL | images | - | POLICY
+        start 4 REQUIRED | large | POLICY
+        """
+            .lines()
+            .map(line -> line.replace("POLICY", "pruning.policy=%1$s" + options))
+            .toList();
+
+    List<String> expected = cases.stream().map(line -> outcome(line.formatted(policy))).toList();
+
+    assertThat(expected).anyMatch(outcome -> outcome.contains("RunCosts"));
+    for (int i = 0; i < cases.size(); i++) {
+      assertThat(outcome(cases.get(i).formatted(renamed)).replace(RenamedPolicy.PREFIX, ""))
+          .as(cases.get(i))
+          .isEqualTo(expected.get(i));
+    }
+  }
+
+  /**
+   * Describes the last run of a case, or its refusal: definition, forecast, texts, the rest after
+   * an interruption, and the settings that a comparison keeps for its policy.
+   */
+  private static String outcome(String line) {
+    try {
+      Plan plan = RunPlanner.plan(lastGiven(line), replay(line, new ArrayList<>()));
+      TrainingPlan run = TrainingPlan.of(plan.definition(), 0);
+      List<Object> parts =
+          new ArrayList<>(
+              List.of(
+                  withoutKeys(plan.definition()),
+                  RunCosts.least(run, run.lastRound() + 1, 3),
+                  RunCosts.most(run),
+                  SettingsText.summary(run),
+                  SettingsText.description(plan.definition()),
+                  plan.diagnostics()));
+      Overrides rest = Continuation.rest(run, 1, parts::add);
+      Overrides compared =
+          given("max-size=30kB cost=measured encoding.importance=float32")
+              .withPolicy(plan.definition().getPruning().getPolicy());
+      parts.addAll(
+          List.of(
+              rest.get(Settings.POLICY),
+              rest.get(Settings.ROUNDS),
+              Settings.ALL.stream().filter(compared::has).toList()));
+      return parts.toString();
+    } catch (UserError e) {
+      return e.getMessage();
+    }
   }
 
   private static Overrides lastGiven(String line) {
@@ -415,18 +499,29 @@ class DefinitionsTest {
             setting ->
                 setting.replace(
                     "ONNX", Repository.file("core/learning/src/test/resources/onnx").toString()))
+        .map(
+            setting ->
+                setting.replace(
+                    "NPZ",
+                    Repository.file("core/planner/src/test/resources/convolutional.npz")
+                        .toString()))
         .forEach(given::set);
     return given;
   }
 
-  /** Keys are random, so the digest leaves them out. */
-  private static String summary(TrainingRun defined) {
+  /** Keys are random, so digests and comparisons leave them out. */
+  private static TrainingRun withoutKeys(TrainingRun defined) {
     TrainingRun run = TrainingRun.newBuilder(defined).setTrustedKeys(null).build();
     if (run.getPrivacy() != null) {
       run.getPrivacy()
           .getPartners()
           .forEach(partner -> partner.setPublicKey(ByteBuffer.allocate(0)));
     }
+    return run;
+  }
+
+  private static String summary(TrainingRun defined) {
+    TrainingRun run = withoutKeys(defined);
     return "%s/%s %s"
         .formatted(
             Algorithm.of(run).name(),

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.common.model.Mask;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.example.RandomSparse;
+import io.coppice.run.view.RunCosts;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -44,6 +45,16 @@ class PolicyDocsTest {
     assertThat(initial.keptPerLayer()).containsExactly(25, 5);
     assertThat(next.keptPerLayer()).containsExactly(25, 5);
     assertThat(next).isNotEqualTo(initial).isNotEqualTo(Mask.full(run.layout()));
+  }
+
+  /** A quarter of 4000 weights travels in each of 1000 rounds, at four bytes each. */
+  @Test
+  void exampleGetsAnExactForecast() {
+    TrainingPlan run =
+        PolicyRun.scheduled(PolicyRun.definition("random-sparse", 0.25), PolicyRun.layout(4000));
+
+    assertThat(RunCosts.least(run, 1000, 1).agent().up()).isEqualTo(4e6);
+    assertThat(RunCosts.most(run).agent().up()).isEqualTo(4e6);
   }
 
   private static String docs() throws IOException {
