@@ -29,18 +29,19 @@ import java.util.List;
 import java.util.function.BiFunction;
 
 /**
- * A run's definition with its meaning for training: algorithm, network and preprocessing. It
- * computes all lengths and limits from the algorithm, and never trusts the stated ones. Immutable.
+ * A run's definition, together with the algorithm, network and preprocessing that it names. The
+ * definition also states the lengths and limits of updates, but this class recomputes them, because
+ * the operator could have misstated them. Immutable.
  */
 public final class TrainingPlan extends RunDefinition {
 
-  /** The largest share of a weight that decays in a round. */
+  /** Weight decay shrinks a weight by at most this share per round. */
   public static final double MAX_DECAY = 0.1;
 
-  /** The algorithm for tables without noise. */
+  /** The name of the default algorithm for tables without differential privacy. */
   public static final String TABLE_ALGORITHM = "fedavg-table";
 
-  /** Both are null until first needed, because they may take a reading of an ONNX graph. */
+  /** This field and the next are computed on first use, because that may parse an ONNX graph. */
   private volatile Architecture network;
 
   private volatile UpdateRules computed;
@@ -50,20 +51,20 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * Interprets a definition without validating it. Use {@code TrainingPlans} for those from the
-   * log.
+   * Interprets a definition without validating it. For a definition from the log, use {@code
+   * TrainingPlans}, which validates it.
    *
-   * @param since as in {@link #since}
-   * @throws IllegalArgumentException if algorithm or network is unknown, or the network does not
-   *     fit its input or the cost model
+   * @param since when the definition was written to the log, as in {@link #since}
+   * @throws IllegalArgumentException if the algorithm or the network is unknown, or if the network
+   *     does not fit its input or the cost model
    */
   public static TrainingPlan of(TrainingRun run, long since) {
     return new TrainingPlan(run, since, Algorithm.of(run).layout(run));
   }
 
   /**
-   * Writes the computed lengths and limits into a definition, and returns it. Fails like {@link
-   * #of}.
+   * Writes the lengths and limits of updates into a definition, and returns it. The aggregator
+   * needs them there, because it knows no algorithms. Fails like {@link #of}.
    */
   public static TrainingRun withUpdateRules(TrainingRun run) {
     run.setUpdates(RecordCopies.of(of(run, 0).updateRules()));
@@ -129,7 +130,10 @@ public final class TrainingPlan extends RunDefinition {
     return network;
   }
 
-  /** Whether Coppice has layers for the network; otherwise only some agents know it. */
+  /**
+   * Whether Coppice can compute the network itself. If not, it knows only the shapes of the
+   * weights, and the partners' own scripts train them.
+   */
   public boolean hasLayers() {
     return ImportedNetwork.hasLayers(definition());
   }
@@ -139,19 +143,28 @@ public final class TrainingPlan extends RunDefinition {
     return Algorithm.of(definition());
   }
 
-  /** Whether its sums are {@link Disclosure#RAW_COUNTS}. */
+  /**
+   * Whether the run counts the values in the partners' data, as histograms do, instead of training
+   * a model.
+   */
   public boolean countsRawValues() {
     return algorithm().disclosure() == Disclosure.RAW_COUNTS;
   }
 
-  /** Whether this run has noisy histograms, but the training after it has no noise. */
+  /**
+   * Whether this run collects histograms with differential privacy, for a training run that has
+   * none.
+   */
   public boolean preparesNoiselessTraining() {
     return countsRawValues()
         && hasDifferentialPrivacy()
         && definition().getPrivacy().getNoiselessTraining();
   }
 
-  /** Whether it finds the preprocessing for the training run with an id. */
+  /**
+   * Whether this run collects the statistics for the preprocessing of the training run with this
+   * id.
+   */
   public boolean precedes(String training) {
     return algorithm().precedes(this, training);
   }
@@ -190,9 +203,9 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * How much a sample of each class counts in training. Rare classes count more, so that the model
-   * does not ignore them. The mean over all samples is 1, which keeps the step size. Empty if the
-   * run has no class weights.
+   * The weight of each class in the loss; empty if the run has no class weights. Rare classes weigh
+   * more, so that the model does not ignore them. The mean weight of all samples is 1, so that the
+   * effective learning rate stays the same.
    */
   public List<Double> classWeights() {
     if (!definition().getTraining().getClassWeights()) {
@@ -205,8 +218,9 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * What to subtract from each class's logit before it is a probability; empty without class
-   * weights. Also empty where clipping has already undone most of the weights.
+   * What to subtract from each class's logit, to undo the bias that class weights give to
+   * probabilities. It is empty without class weights, and if the algorithm's gradient clipping has
+   * already removed most of that bias.
    */
   public List<Double> logitOffsets() {
     return definition().getTraining().getClassWeights()
@@ -218,18 +232,20 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * Converts data to the inputs and classes of the run's network, with the weights of the classes.
+   * Converts data to the inputs and classes of the run's network, and applies any class weights.
    *
-   * @throws DataFormatException if the data does not fit; the message says what the run expects
+   * @throws DataFormatException if the data do not fit; the message says what the run expects
    */
   public Dataset preprocess(Dataset data) {
     return preprocess(data::preprocess);
   }
 
   /**
-   * Preprocesses an agent's training data, which a private run must not be able to question.
+   * Like {@link #preprocess}, for an agent's training data. In a private run, whether this fails
+   * must not reveal single samples, because the operator chooses the preprocessing and sees who
+   * drops out.
    *
-   * @throws DataFormatException if the data does not fit
+   * @throws DataFormatException if the data do not fit
    */
   public Dataset preprocessToTrain(Dataset data) {
     return preprocess(
@@ -250,7 +266,10 @@ public final class TrainingPlan extends RunDefinition {
     return definition().getTraining().getClassWeights() ? fitted.weighted(classWeights()) : fitted;
   }
 
-  /** The rounds that train. With noise, the remaining ones measure the model's error and bias. */
+  /**
+   * The number of rounds that train. With differential privacy, the last rounds may instead measure
+   * the model's error and bias.
+   */
   public int trainingRounds() {
     Privacy privacy = definition().getPrivacy();
     return definition().getRounds()
@@ -259,7 +278,10 @@ public final class TrainingPlan extends RunDefinition {
             : Math.max(privacy.getValidationRounds(), privacy.getCalibrationRounds()));
   }
 
-  /** Whether the model is evaluated after a round; before round 0 if it came with weights. */
+  /**
+   * Whether the model is evaluated after a round. Round -1 stands for the start of the run, where
+   * only an imported model is evaluated.
+   */
   public boolean isEvaluated(int round) {
     if (!algorithm().predictsAfter(this, round)) {
       return false;
@@ -270,28 +292,31 @@ public final class TrainingPlan extends RunDefinition {
     return round % definition().getEvaluation().getEvery() == 0 || round == lastRound();
   }
 
-  /** Whether an upload covers all rounds since the last upload, not just its own. */
+  /**
+   * Whether agents sum the importance for pruning over all rounds between two uploads, instead of
+   * measuring it only in the round of the upload.
+   */
   public boolean accumulatesImportance() {
     return upload() == DecisionUpload.IMPORTANCE
         && definition().getPruning().getImportance() == ImportanceRounds.EVERY_ROUND;
   }
 
   /**
-   * The initial model by the run's seed: all parameters in layout order. Imported networks have
-   * their own weights ({@code InitialModel}).
+   * The initial parameters that follow from the run's seed, in the order of its layout. For an
+   * imported network, read its weights with {@code InitialModel} instead.
    */
   public float[] initialParameters() {
     return algorithm().initialState(this);
   }
 
-  /** Trains the run's network without pruning, and without the others. */
+  /** Returns a trainer with which one partner trains the run's network alone, without pruning. */
   public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
     return new SoloTrainer(architecture(), loss(), Mask.full(layout()), initial, pause);
   }
 
   /**
-   * The largest learning rate for a {@link SoloTrainer}, whose batches are small and whose steps
-   * are not clipped.
+   * The largest safe learning rate for a {@link SoloTrainer}. For tables it is below the run's own,
+   * because that trainer has small batches and does not clip gradients.
    */
   public double soloLearningRate() {
     return validatesEachRound()
@@ -299,31 +324,36 @@ public final class TrainingPlan extends RunDefinition {
         : learningRate(0);
   }
 
-  /** Scores the run's network as it predicts, without class weights. The caller closes it. */
+  /**
+   * Returns an evaluator for the run's network. It corrects for class weights, as predictions do.
+   */
   public Evaluator evaluator() {
     return new Evaluator(architecture(), loss()).calibrated(logitOffsets());
   }
 
-  /** The definition's own cost model. */
+  /**
+   * The cost model in the definition, which estimates how many seconds each active weight adds to a
+   * round.
+   */
   public CostModel cost() {
     return cost(definition().getCost());
   }
 
   /**
-   * Returns the cost model behind a mask.
+   * Returns the cost model that a pruning decision has used.
    *
-   * @param measured null for the definition's own
+   * @param measured the agents' measurements; null if the decision used the definition's model
    */
   public CostModel cost(MeasuredCost measured) {
     return measured == null ? cost() : cost(measured.getProfile());
   }
 
   /**
-   * Turns measurements into a cost model. Each active weight travels up in an update, and down in
-   * the aggregate.
+   * Turns the measured speeds of devices and links into a cost model. Each active weight costs the
+   * time to send it in an update, and to receive it in the aggregate.
    *
-   * <p>Biases, importance and masks travel however few weights are left, so their time is fixed. It
-   * grows as the link slows, so that no speed makes it pay to prune everything.
+   * <p>Biases, importance and masks travel however few weights are left, so they count as fixed
+   * time. On a slower link that fixed time grows, too, so it never pays to prune all weights.
    */
   public CostModel cost(CostProfile profile) {
     double perWeight = RoundTraffic.bytesPerParameter(this);
@@ -337,7 +367,7 @@ public final class TrainingPlan extends RunDefinition {
         values(profile.getComputationSecondsPerWeight()));
   }
 
-  /** Reads a cost model from a record. */
+  /** Converts a cost model from its form in the log. */
   public static CostModel cost(CostCoefficients c) {
     return new CostModel(
         c.getName(),
@@ -350,7 +380,7 @@ public final class TrainingPlan extends RunDefinition {
     return list.stream().mapToDouble(Double::doubleValue).toArray();
   }
 
-  /** The share of each weight that decays in a round. It is at most a tenth. */
+  /** The share by which weight decay shrinks each weight in a round, at most {@link #MAX_DECAY}. */
   public double weightDecay(int round) {
     double perRate =
         definition().getTraining().getWeightDecay() * definition().getTraining().getLocalSteps();

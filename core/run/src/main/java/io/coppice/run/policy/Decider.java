@@ -1,20 +1,23 @@
 package io.coppice.run.policy;
 
 /**
- * Decides the masks of one run. It gets every decision round in order, from the run's first one on,
- * even after a restart. So whatever it remembers follows from the log, and a replay gives the same
- * masks. Used by one thread.
+ * Makes the pruning decisions of one run. The pruning service and the audit each have their own
+ * instance, and must get identical masks. So a decision may depend only on the rounds that the
+ * decider is given. Used by one thread.
  */
 @FunctionalInterface
 public interface Decider {
 
-  /** Whether a decision depends on earlier rounds. If not, they can be skipped after a restart. */
+  /**
+   * Whether a decision depends on earlier calls of {@link #decide}. If so, a restarted service
+   * replays all earlier decisions in order. Otherwise it may skip them.
+   */
   default boolean remembers() {
     return false;
   }
 
   /**
-   * Decides the mask after a round.
+   * Decides which weights are active after a round.
    *
    * @throws IllegalStateException if the round does not allow a decision
    */

@@ -8,9 +8,9 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Map;
 
 /**
- * Prunes to a given density by {@link Lamp}, after each round in the first third of a run. It
- * starts at once, because dense rounds cost most. It reads only the public model, so partners
- * upload nothing for it, and it spends no privacy budget.
+ * The policy {@code magnitude}: removes the smallest weights ({@link Lamp}) after each round in the
+ * first third of a run, down to a given density. It starts at once, because dense rounds cost the
+ * most traffic. It reads only the shared model, so it needs no extra upload and no privacy budget.
  */
 public final class Magnitude implements MaskPolicy {
 

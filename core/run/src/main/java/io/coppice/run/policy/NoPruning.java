@@ -9,7 +9,7 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
-/** Federated averaging (FedAvg): the mask never changes. */
+/** The policy {@code none}: the mask never changes, so the run is plain federated averaging. */
 public final class NoPruning implements MaskPolicy {
 
   @Override
@@ -29,7 +29,10 @@ public final class NoPruning implements MaskPolicy {
         : "The network is not pruned.";
   }
 
-  /** Here that stage only trains, so that FedAvg can have PruneFL's warm start. */
+  /**
+   * Allows a warm start, in which one agent trains alone before round 0. Here it prunes nothing,
+   * and only makes a comparison with PruneFL fair.
+   */
   @Override
   public List<Setting<?>> settings() {
     return List.of(Settings.INITIAL_PRUNING);

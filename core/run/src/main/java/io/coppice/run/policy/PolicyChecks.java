@@ -10,10 +10,9 @@ final class PolicyChecks {
   private PolicyChecks() {}
 
   /**
-   * The density that the policy aims for.
+   * Returns {@code pruning.density}, the share of weights that should remain.
    *
-   * @return in (0, 1)
-   * @throws IllegalArgumentException if it is missing or out of range
+   * @throws IllegalArgumentException unless it is set, above 0 and below 1
    */
   static double targetDensity(MaskPolicy policy, TrainingRun run) {
     Double density = run.getPruning().getTargetDensity();
@@ -25,7 +24,10 @@ final class PolicyChecks {
     return density;
   }
 
-  /** Refuses initial pruning, which would change the policy's own first mask. */
+  /**
+   * Refuses the warm start, in which one agent prunes with PruneFL before round 0. Its mask would
+   * replace the one that this policy expects to start from.
+   */
   static void noInitialPruning(MaskPolicy policy, TrainingRun run) {
     checkArgument(
         run.getInitialPruning() == null,

@@ -20,18 +20,25 @@ import java.util.Map;
 import java.util.OptionalDouble;
 
 /**
- * Adaptive pruning (PruneFL): keeps the weights with the highest importance per second of round
- * time. Each decision may remove only the smallest weights of a layer, and fewer as training
- * continues.
+ * The policy {@code prunefl} (Jiang et al., arXiv 1909.12326): keeps the weights with the most
+ * importance per second of round time. Importance is the squared gradient, which agents upload for
+ * all weights, so pruned weights can grow back. Each decision may remove only the smallest weights
+ * of a layer, and fewer as training continues. {@link PruneFlDecision} has the arithmetic.
  */
 public final class PruneFl implements MaskPolicy {
 
   public static final String NAME = "prunefl";
 
-  /** A round's time as a multiple of its fixed part. Beyond it, the weights dominate the round. */
+  /**
+   * A model is far too large if its round takes this many times as long as a round without any
+   * active weights.
+   */
   private static final int FAR_TOO_LARGE = 4;
 
-  /** Larger steps have cost accuracy. */
+  /**
+   * The largest share of a layer that a decision removes from a model that is far too large. Larger
+   * shares have cost accuracy.
+   */
   private static final double LARGEST_DOUBLE_STEP = 0.5;
 
   @Override
@@ -110,8 +117,9 @@ public final class PruneFl implements MaskPolicy {
   }
 
   /**
-   * Without a limit it only looks for the fastest training. A fixed limit holds from the first
-   * decision on, and a falling one is reached at the end.
+   * Without a density limit, the user wants no particular size, so the run may stop at any time. A
+   * fixed limit applies from the first decision on. A limit that falls from {@code
+   * pruning.max-density} to {@code pruning.density} gets there only in the last round.
    */
   @Override
   public int lastPruning(TrainingRun run) {
@@ -146,9 +154,9 @@ public final class PruneFl implements MaskPolicy {
   }
 
   /**
-   * The share of each layer that is offered for removal. The paper's share is made for constant
-   * costs. A model that is far too large for its measured costs gets twice that share, up to a
-   * half.
+   * The share of each layer's active weights that become candidates for removal. It follows the
+   * paper's schedule. But if measured costs show that the model is far too large for the devices or
+   * links, the share doubles, up to a half.
    */
   private static double decrease(RoundOutcome round) {
     double seconds = round.cost().roundSeconds(round.mask().keptPerLayer());
@@ -174,7 +182,10 @@ public final class PruneFl implements MaskPolicy {
         Math.max(limit, before * (1 - decrease(run, round, false))));
   }
 
-  /** One agent can make a sum negative or infinite, and the run must still get its mask. */
+  /**
+   * Returns the summed importance, limited to finite values of at least 0. A faulty or hostile
+   * agent can make a sum negative, infinite or NaN, and that must not block the run.
+   */
   private static float[] importance(RoundOutcome round) {
     float[] limited = round.upload().clone();
     for (int i = 0; i < limited.length; i++) {
@@ -183,7 +194,10 @@ public final class PruneFl implements MaskPolicy {
     return limited;
   }
 
-  /** The density limit for growth. It moves in a straight line from the maximum to the target. */
+  /**
+   * The highest density to which weights may grow back in a round; empty if there is no limit. If
+   * both are set, it moves linearly from {@code pruning.max-density} to {@code pruning.density}.
+   */
   static OptionalDouble bound(PruningPolicy policy, int round, int rounds) {
     Double max = policy.getMaxDensity();
     Double target = policy.getTargetDensity();

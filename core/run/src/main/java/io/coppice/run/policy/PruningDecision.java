@@ -10,13 +10,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A new mask, with what the log says about the decision.
+ * A policy's new mask, with figures that explain it. They are written to the log, and {@code
+ * coppice audit explain} shows them.
  *
- * @param decrease fraction of each layer's active weights that could be removed, in [0, 1)
- * @param objectiveBefore importance per second of the old mask; 0 if the policy does not use it
- * @param objectiveAfter importance per second of the new mask; 0 if the policy does not use it
- * @param stopReason why the decision ended, in lower case
- * @param figures other numbers behind the decision, by name
+ * @param decrease the share of each layer's active weights that were candidates for removal, in [0,
+ *     1)
+ * @param objectiveBefore PruneFL's objective for the old mask: the importance of all active weights
+ *     per second of round time; 0 for other policies
+ * @param objectiveAfter the same for the new mask
+ * @param stopReason why the decision ended, as a word in lower case
+ * @param figures further numbers of the policy's choice, by name
  */
 public record PruningDecision(
     Mask mask,
@@ -42,22 +45,26 @@ public record PruningDecision(
     return new PruningDecision(mask, decrease, objectiveBefore, objectiveAfter, stopReason, more);
   }
 
-  /** Writes this decision into the record of its mask, which replaces the mask {@code before}. */
+  /**
+   * Adds this decision's figures to the log record of its mask.
+   *
+   * @param before the mask that the new one replaces
+   */
   public void addTo(MaskPublished published, Mask before) {
     published.setDecision(changesSince(before));
     published.setFigures(toLog());
   }
 
-  /** The figures for a record, in order of their names. */
+  /** Returns the figures as the log stores them, sorted by name. */
   public List<PolicyFigure> toLog() {
     return new TreeMap<>(figures)
         .entrySet().stream().map(f -> new PolicyFigure(f.getKey(), f.getValue())).toList();
   }
 
   /**
-   * What the decision has changed, for a record.
+   * Counts the removed and regrown weights of each layer, for the log.
    *
-   * @param before the mask in force when the decision was made
+   * @param before the mask that the new one replaces
    */
   public MaskDecisionFigures changesSince(Mask before) {
     List<Integer> removed = Arrays.stream(before.grownSince(mask)).boxed().toList();

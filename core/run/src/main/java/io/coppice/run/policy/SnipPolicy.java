@@ -6,7 +6,10 @@ import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 
-/** Prunes once after round 0, by connection sensitivity ({@link Snip}). */
+/**
+ * The policy {@code snip}: prunes once, after round 0, to a given density. It keeps the weights
+ * with the largest product of value and gradient ({@link Snip}).
+ */
 public final class SnipPolicy implements MaskPolicy {
 
   @Override

@@ -18,8 +18,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Cuts whole channels of a pretrained network in one round. The algorithm {@code solve} chooses
- * them from sums, and sets their weights to 0; this policy makes the mask of that.
+ * The policy {@code surgeon}: removes whole channels of a pretrained network in one round. The
+ * algorithm {@code solve} chooses the channels from the agents' summed statistics, and sets their
+ * weights to 0. This policy only turns those zeros into a mask.
  */
 public final class Surgeon implements MaskPolicy {
 
@@ -69,7 +70,11 @@ public final class Surgeon implements MaskPolicy {
     return new DecisionSchedule(0, 1, 0, DecisionUpload.NOTHING);
   }
 
-  /** Single zeros, as from an 8-bit file, are not pruned: a repair needs all weights. */
+  /**
+   * Prunes only the channels whose weights are all zero. Single zeros, which are common in 8-bit
+   * files, stay active, because the algorithm adjusts all remaining weights to make up for a
+   * removed channel.
+   */
   @Override
   public Mask initialMask(TrainingPlan run, float[] parameters) {
     UnitMasks masks = new UnitMasks(Units.of(run.architecture().stack()), run.layout());

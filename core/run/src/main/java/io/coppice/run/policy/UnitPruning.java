@@ -29,9 +29,12 @@ import java.util.Optional;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Cuts whole channels and neurons, so the exported model is small and fast in every runtime ({@link
- * UnitDecision}). A unit is important if the last round has changed the weights that read it, in
- * proportion to their size.
+ * The policy {@code units}: removes ("cuts") whole channels and neurons ("units"), so that the
+ * exported model is small and fast in every runtime. A unit is important if its outgoing weights
+ * are large, and have changed much in the last round. {@link UnitDecision} has the arithmetic.
+ *
+ * <p>The target is either the run's size limit, or a share of the network's <em>cost</em>. That
+ * cost counts the multiplications per prediction, plus a fixed amount for storing each weight.
  */
 public final class UnitPruning implements MaskPolicy {
 
@@ -40,25 +43,26 @@ public final class UnitPruning implements MaskPolicy {
   /** The number of consecutive decisions that remove units. */
   private static final int DECISIONS = 6;
 
-  /** Shortest run in which each decision gets a round of its own. */
+  /** The shortest run in which each decision gets a round of its own. */
   private static final int MIN_ROUNDS = 8;
 
   /** Largest share of a layer's units that one decision cuts. */
   private static final double MAX_DECREASE = 0.5;
 
   /**
-   * While a network has learnt nothing, it only finds out how frequent the classes are: the biases
-   * of its last layer change as much as that layer's weights. Later they change far less.
+   * A network has begun to learn once the squared change of its last layer's biases is below this
+   * share of that of the layer's weights. Before that, it only fits the frequencies of the classes,
+   * and biases change about as much as weights.
    */
   private static final double MAX_BIAS_TO_WEIGHT_CHANGE = 0.05;
 
-  /** What a weight costs besides its multiplications, because files should shrink as well. */
+  /** The cost of storing a weight, counted in multiplications, so that the file shrinks as well. */
   private static final int MEMORY_COST = 10;
 
-  /** A size limit leaves each linear layer at least so many neurons. */
+  /** Pruning to a size limit leaves each linear layer at least this many neurons. */
   private static final int MIN_NEURONS = 8;
 
-  /** A size limit leaves each convolution at least so many channels, or one block of them. */
+  /** Pruning to a size limit leaves each convolution at least this many channels. */
   private static final int MIN_CHANNELS = 4;
 
   @Override
@@ -110,7 +114,10 @@ public final class UnitPruning implements MaskPolicy {
             + " an ONNX file.");
   }
 
-  /** Units are cut whole, so all weights of the remaining ones start active. */
+  /**
+   * Keeps the units that an imported model has lost pruned, and activates all weights of the other
+   * units.
+   */
   @Override
   public Mask initialMask(TrainingPlan run, float[] parameters) {
     UnitMasks masks = new UnitMasks(Units.of(run.architecture().stack()), run.layout());
@@ -118,9 +125,10 @@ public final class UnitPruning implements MaskPolicy {
   }
 
   /**
-   * Six decisions from a fifth of the run to 45 % of it. A network that has learnt nothing by then
-   * gets more time, but at most until half of the run, because it also has to recover. A run that
-   * decides in every round is in a hurry: it cuts at once, in three steps.
+   * Plans six cuts, from 20 % to 45 % of the run. If the network has not begun to learn by then,
+   * the cuts wait, so the schedule has spare decisions. They start by the middle of the run at the
+   * latest, because the network must also recover. With {@code pruning.reconfigure-every} 1, there
+   * are three cuts instead, after the first three rounds.
    */
   @Override
   public DecisionSchedule schedule(TrainingRun run) {
@@ -155,7 +163,7 @@ public final class UnitPruning implements MaskPolicy {
     return UnitDecision.cost(units, active, costs(network.stack(), units));
   }
 
-  /** The share of a network's cost that remains if all units are cut that may be. */
+  /** The share of a network's cost that remains if as many units as possible are cut. */
   public static double leastCost(Architecture network) {
     Units units = Units.of(network.stack());
     double[] costs = costs(network.stack(), units);
@@ -170,13 +178,17 @@ public final class UnitPruning implements MaskPolicy {
     return Optional.of(new Smallest(units.compact(kept, network.stack()), units.obstacles()));
   }
 
-  /** The width below which a layer is a bottleneck: four features for each bit of the answer. */
+  /**
+   * The fewest features that a layer needs in order not to be a bottleneck: four for each bit of a
+   * class's number.
+   */
   public static int minFeatures(int classes) {
     return 4 * (Integer.SIZE - Integer.numberOfLeadingZeros(classes - 1));
   }
 
   /**
-   * The fewest units that a size limit leaves in each group, so that the network can still learn.
+   * The fewest units that a size limit leaves in each group, so that the network can still learn. A
+   * group holds the units of one layer, or of several layers that must be cut alike.
    */
   private static int[] minimums(Units units, int classes) {
     int features = Math.max(MIN_NEURONS, minFeatures(classes));
@@ -195,10 +207,12 @@ public final class UnitPruning implements MaskPolicy {
         .toArray();
   }
 
+  /** For each group, the block size: its remaining units must be a multiple of it. */
   private static int[] blocks(Units units) {
     return units.groups().stream().mapToInt(Units.Group::block).toArray();
   }
 
+  /** The units that remain if each group is cut down to its minimum. */
   private static BitSet least(Units units, int[] steps, int[] minimums) {
     double[] equal = new double[units.count()];
     return UnitDecision.decide(
@@ -206,7 +220,7 @@ public final class UnitPruning implements MaskPolicy {
         .active();
   }
 
-  /** Whether a mask lacks whole units, and no other weights. */
+  /** Whether a mask prunes something, and prunes only whole units. */
   public static boolean isCut(Architecture network, Mask mask) {
     UnitMasks masks = new UnitMasks(Units.of(network.stack()), network.layout());
     return mask.density() < 1 && masks.mask(masks.active(mask)).equals(mask);
@@ -223,6 +237,7 @@ public final class UnitPruning implements MaskPolicy {
         .toArray();
   }
 
+  /** Makes the decisions of one run, and counts how many cuts it has made. */
   private static final class Cut implements Decider {
     private final TrainingPlan run;
     private final Units units;
@@ -242,7 +257,9 @@ public final class UnitPruning implements MaskPolicy {
       this.fullCost = UnitDecision.cost(units, units.all(), costs);
     }
 
-    /** The cost of one weight of a prunable layer. */
+    /**
+     * The cost of one weight of a layer: one multiplication per output position, plus its storage.
+     */
     private static double cost(LayerStack.Placed placed) {
       int positions = placed.layer().output(placed.input()).positions();
       return placed.layer().prunable() ? positions + (double) MEMORY_COST : 0;
@@ -274,10 +291,16 @@ public final class UnitPruning implements MaskPolicy {
           : toShare(active, importance, (double) decisions / all);
     }
 
+    /**
+     * Cuts towards a share of the unpruned network's cost.
+     *
+     * @param progress the share of all cuts that is done after this one
+     */
     private PruningDecision toShare(BitSet active, double[] importance, double progress) {
       double target = run.definition().getPruning().getTargetCost();
       double bound = StrictMath.pow(target, progress);
-      // A small model would lose a third of its size with one channel too many.
+      // Retraining must not cut far below the target, because one channel can be a third of a small
+      // model.
       ModelDefinition model = run.definition().getModel();
       boolean continues = model != null && model.getFrom() != null;
       UnitDecision.Result result =
@@ -295,7 +318,10 @@ public final class UnitPruning implements MaskPolicy {
     }
 
     /**
-     * @param remaining decisions, including this one. Each shrinks the network by the same factor
+     * Cuts towards the run's size limit.
+     *
+     * @param remaining the number of cuts left, including this one. Each shrinks the network by the
+     *     same factor
      */
     private PruningDecision toSizeLimit(BitSet active, double[] importance, int remaining) {
       NetworkSize now = NetworkSize.of(compact(active));
@@ -311,10 +337,10 @@ public final class UnitPruning implements MaskPolicy {
       BitSet gentle =
           UnitDecision.decide(units, active, importance, excess, blocks, ample, MAX_DECREASE, 0, 0)
               .active();
-      // The size limit wins, even if a layer must lose most of its units at once.
+      // If that is not enough, a layer may lose more than half of its units at once.
       BitSet even =
           UnitDecision.decide(units, gentle, importance, excess, blocks, ample, 1, 0, 0).active();
-      // A layer nears its minimum only when no wide layer is left to cut.
+      // Only if that is still not enough may layers shrink below twice their minimum.
       UnitDecision.Result result =
           UnitDecision.decide(units, even, importance, excess, blocks, least, 1, 0, 0);
       LayerStack left = compact(result.active());
@@ -327,7 +353,7 @@ public final class UnitPruning implements MaskPolicy {
               (double) left.multiplications()));
     }
 
-    /** The limit after the first of so many equal steps from a size down to the size limit. */
+    /** The size to reach now, if this many steps with equal factors lead down to the size limit. */
     private static long nextLimit(long size, long sizeLimit, int steps) {
       return size <= sizeLimit
           ? sizeLimit

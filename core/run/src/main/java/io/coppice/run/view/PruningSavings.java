@@ -19,27 +19,34 @@ import java.util.Optional;
 import java.util.function.LongFunction;
 
 /**
- * What pruning has saved, against the same rounds, agents and encodings without it. So quantisation
- * does not count as a gain. It says nothing about accuracy, which only a second run can compare.
+ * A table of what pruning has saved in a run: traffic, multiplications and file size. It compares
+ * with the same rounds, agents and encodings without pruning, so quantisation does not count as a
+ * saving. It says nothing about accuracy, because that would take a second run.
  *
- * @param title of the table; it names a cost if any figure has grown
- * @param rows none if the run prunes nothing
- * @param note on what was counted, in sentences
+ * @param title the table's heading, which mentions a cost if pruning has increased any figure
+ * @param rows empty if nothing was pruned
+ * @param note sentences on what was counted
  */
 public record PruningSavings(String title, List<Row> rows, String note) {
 
-  /** Qualifies a count of multiplications where single weights are pruned. */
+  /**
+   * Goes with a count of multiplications if single weights are pruned, because not every runtime
+   * saves them.
+   */
   public static final String ABOUT_ZEROS =
       "Coppice and its C export skip pruned weights; ONNX runtimes multiply the zeros, too.";
 
-  /** A network that is cut early has no trained larger model to compare with. */
+  /**
+   * Tells how to measure the loss of accuracy. A run that prunes early has no trained unpruned
+   * model to compare with.
+   */
   public static final String ABOUT_ACCURACY =
       "To see what pruning has cost in accuracy, train again with --pruning none.";
 
   /**
-   * One figure.
+   * One figure, with and without pruning.
    *
-   * @param texts for people: pruned, unpruned, and their ratio
+   * @param texts the table's cells: the pruned value, the unpruned value, and their ratio
    */
   public record Row(String name, long pruned, long unpruned, List<String> texts) {
 
@@ -52,12 +59,12 @@ public record PruningSavings(String title, List<Row> rows, String note) {
     }
   }
 
-  /** Whether the ratio is above 1 in its two decimals. */
+  /** Whether pruning has increased a figure by enough to show in a ratio with two decimals. */
   private static boolean isCost(long pruned, long unpruned) {
     return pruned > 1.005 * unpruned;
   }
 
-  /** Bytes of all agents and keepers. */
+  /** The bytes that all agents and keepers together have sent and read. */
   private record Traffic(long up, long down) {
 
     Traffic plus(Traffic more) {
@@ -66,9 +73,10 @@ public record PruningSavings(String title, List<Row> rows, String note) {
   }
 
   /**
-   * Counts the traffic of all closed rounds.
+   * Builds the table from all rounds that have closed so far.
    *
-   * @param model one of the run's; empty if Coppice has no layers for its network
+   * @param model the model whose size to report; empty if Coppice knows only the weights of the
+   *     network, and not its layers
    */
   public static PruningSavings of(RunView view, Optional<TrainedModel> model) {
     List<Row> rows = new ArrayList<>();
@@ -93,8 +101,8 @@ public record PruningSavings(String title, List<Row> rows, String note) {
   }
 
   /**
-   * Returns the density and the traffic in a few sentences, for a network without a model card. It
-   * is empty if nothing was pruned.
+   * Returns the remaining parameters and the saved traffic in two sentences, for networks that get
+   * no model card. It is empty if nothing was pruned.
    */
   public static Optional<String> summary(RunView view) {
     List<Row> traffic = of(view, Optional.empty()).rows();
@@ -134,6 +142,7 @@ public record PruningSavings(String title, List<Row> rows, String note) {
                 traffic(run, round.contributors(), RoundTraffic.unpruned(run, number), header));
       }
     }
+    // In a warm start, one agent sends a pruned model before round 0, and all agents read it.
     long proposal =
         view.round(RunDefinition.INITIAL_PRUNING_ROUND).map(RoundProgress::bytesUp).orElse(0L);
     String who = run.isPrivate() ? " by agents and keepers" : " by agents";
@@ -177,7 +186,7 @@ public record PruningSavings(String title, List<Row> rows, String note) {
               OnnxFile.size(whole, version),
               Figures::bytes));
     } catch (IllegalArgumentException e) {
-      return List.of(); // it has no compact form, and the export says why
+      return List.of(); // the model cannot be exported compactly, and the export reports why
     }
   }
 

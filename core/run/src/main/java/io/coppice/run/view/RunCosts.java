@@ -11,12 +11,13 @@ import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
 /**
- * The bytes that a whole run transfers and stores, forecast from its definition. Pruning may depend
- * on the data, so there is a lower and an upper forecast.
+ * Forecasts from a run's definition how many bytes it will transfer and store. Pruning may depend
+ * on the data, so there is a lower and an upper forecast. A <em>keeper</em> is a partner's service
+ * that helps to unmask and check the sums of secure aggregation.
  *
- * @param agent the traffic of a partner without a keeper
- * @param keeper the traffic of a partner with an agent and a keeper
- * @param log the size of one replica
+ * @param agent the traffic of a partner that runs only an agent
+ * @param keeper the traffic of a partner that runs an agent and a keeper
+ * @param log the disk space of the run's records, in one replica of the Kafka log
  */
 public record RunCosts(Traffic agent, Traffic keeper, double log) {
 
@@ -29,20 +30,28 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
 
   private static final long MB = 1 << 20;
 
-  /** What the log holds per update besides values: signatures, metrics, and Kafka's own topics. */
+  /**
+   * The disk space per update besides its vectors: signatures, metrics, and Kafka's internal
+   * topics.
+   */
   private static final int ENVELOPE_BYTES = 10 << 10;
 
-  /** Longer runs are extrapolated, so that a billion rounds do not stall the command. */
+  /**
+   * The forecast steps through at most this many rounds and extrapolates the rest, so that it stays
+   * fast for any run.
+   */
   private static final int MAX_FOLLOWED_ROUNDS = 100_000;
 
-  /** The costs if the policy prunes as little as it may. */
+  /** The upper forecast: all rounds and all agents, with as little pruning as the policy allows. */
   public static RunCosts most(TrainingPlan run) {
     return of(run, run.lastRound() + 1, Settings.asked(run.definition().getParticipation()), false);
   }
 
   /**
-   * The costs of the first rounds with so many updates each, if the policy prunes as much as it
-   * may.
+   * The lower forecast, with as much pruning as the policy allows.
+   *
+   * @param rounds how many rounds the run completes
+   * @param agents how many agents send an update in each round
    */
   public static RunCosts least(TrainingPlan run, int rounds, int agents) {
     return of(run, rounds, agents, true);
@@ -116,12 +125,13 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
   }
 
   /**
-   * Estimates the heap that an agent needs for a run at its peak, in bytes, while the network is
-   * dense. The samples are not included. docs/performance.md has the rule.
+   * Estimates an agent's peak heap in bytes, without its samples. The peak comes while the network
+   * is unpruned. docs/performance.md explains the figures.
    */
   public static long agentHeap(TrainingPlan run) {
     long perParameter = 44 + 6L * run.momentsPerParameter() + (run.isPrivate() ? 48 : 0);
-    // Exact sums process one sample at a time, but may have more values than the model.
+    // Algorithms that sum statistics process one sample at a time, but their sums may be longer
+    // than the model.
     long batch =
         run.hasExactSums() ? 1 : Math.max(4, run.definition().getTraining().getBatchSize());
     long activations = run.hasLayers() ? run.architecture().stack().activations() : 0;
@@ -131,7 +141,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     for (ParameterTensor tensor : run.layout().tensors()) {
       List<Integer> shape = tensor.shape();
       bytes += tensor.size() * (perParameter + (shape.size() > 2 ? perConvolutionWeight : 0));
-      if (shape.size() == 2) { // importance keeps the inputs and gradients of a whole round
+      if (shape.size() == 2) {
+        // For importance, a linear layer keeps its inputs and gradients of a whole round.
         bytes += run.samplesPerRound() * (4L * shape.getLast() + 12L * shape.getFirst());
       }
     }
@@ -150,8 +161,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
   }
 
   /**
-   * The heap below which the host certainly fails. While it applies a round, it holds the old and
-   * the new model, the sum, and the optimiser's moments.
+   * The heap in bytes below which the host certainly fails. To apply a round, it must hold the old
+   * and the new model, the sum of the updates, and the server optimiser's state.
    */
   public static long leastHostHeap(TrainingPlan run) {
     double ofActive = (1 + run.momentsPerParameter()) * ImportedNetwork.density(run.definition());

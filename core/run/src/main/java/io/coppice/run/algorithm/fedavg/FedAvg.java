@@ -19,8 +19,9 @@ import java.util.List;
 public final class FedAvg extends NetworkAlgorithm {
 
   /**
-   * An update may always be as long as gradients of this length make it. When most agents have
-   * learned their data, the others' updates are much longer.
+   * An update never counts as an outlier if gradients of this Euclidean norm could have produced
+   * it. Comparing it only with the other updates would be unfair, because those get very short once
+   * their agents have fitted their data.
    */
   private static final double MAX_GRADIENT = 3;
 
@@ -48,15 +49,19 @@ public final class FedAvg extends NetworkAlgorithm {
     SumRules.check(run, problems);
   }
 
-  /** An agent counts by the samples of a round, or by all that it has. */
+  /**
+   * Limits an update's weight in the mean to the samples of one round, unless the run weights
+   * agents by the size of their data. It also sets the norm up to which an update is never an
+   * outlier.
+   */
   @Override
   public UpdateLimits limits(TrainingPlan run) {
     LocalTraining training = run.definition().getTraining();
     long usual =
         training.getWeights() == UpdateWeights.SAMPLES ? Long.MAX_VALUE : run.samplesPerRound();
     if (run.allowsOwnLoops()) {
-      // Such a loop may change a network by as much as its initial norm, which is about 1 per
-      // neuron.
+      // A user's own training loop may ignore the learning rate. Allow a change as large as the
+      // initial weights, whose squared norm is about 1 per neuron.
       long neurons = run.layout().prunable().stream().mapToLong(t -> t.shape().getFirst()).sum();
       return new UpdateLimits(usual, Math.sqrt(1.0 + neurons), Double.POSITIVE_INFINITY, false);
     }

@@ -19,18 +19,22 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Initial pruning: one agent trains and prunes the model on its own data before round 0. Under the
- * policy {@code none}, it only trains.
+ * PruneFL's warm start, or initial pruning: one agent trains and prunes the model on its own data
+ * before round 0. It works in <em>local rounds</em> of a few steps each, without communication.
+ * Under the policy {@code none}, it only trains.
  */
 record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
 
-  /** Local rounds of initial pruning between two reports. */
+  /** The number of local rounds between two progress reports. */
   private static final int REPORT_EVERY = 10;
 
-  /** After this share of the deadline of initial pruning, the device's speed is known. */
+  /** The share of the deadline that must pass before the device's speed is judged. */
   private static final double TRIAL_SHARE = 0.05;
 
-  /** The update; empty if another agent was asked meanwhile. */
+  /**
+   * Returns the change of the model with the new mask; empty if another agent has been asked to do
+   * the work instead.
+   */
   Optional<ClientUpdate> prune(RunModel model, Dataset samples, Device device)
       throws InterruptedException {
     LocalTraining training = run.definition().getTraining();
@@ -81,7 +85,8 @@ record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
         delta[i] -= model.parameters()[i];
       }
       if (run.encoding(ShardKind.DELTA) == TensorEncoding.INT8) {
-        // This encoding skips zeros. A weight that grows again then starts from its initial value.
+        // This encoding stores no zeros, so dropping the changes of pruned weights saves traffic. A
+        // weight that grows back then starts from its initial value.
         result.mask().zeroPruned(delta);
       }
       return Optional.of(
@@ -100,8 +105,10 @@ record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
   }
 
   /**
-   * A device that would not finish in time tells its speed. It continues until the coordinator asks
-   * a faster one, or until time runs out.
+   * Whether there is time for another local round. A device that is too slow to finish publishes
+   * its speed, so that the coordinator can ask a faster one. Until then, it keeps working.
+   *
+   * @throws CancellationException if another agent has been asked
    */
   private boolean continues(int localRound, double seconds) {
     int steps = run.definition().getTraining().getLocalSteps();

@@ -22,8 +22,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What an agent computes on its data: local training, initial pruning, and the importance that mask
- * decisions need. It is accumulated since the last upload (PruneFL), or is that of one round.
+ * An agent's part of {@link FedAvg} in one run: it trains on its own data in each round, and
+ * measures the importance of the weights if the pruning policy needs that.
  */
 final class LocalWork implements ClientWork {
 
@@ -58,7 +58,9 @@ final class LocalWork implements ClientWork {
     return Math.max(weight(run, data.train()), initial == null ? 0 : initial.getSamples());
   }
 
-  /** How much an update counts. */
+  /**
+   * The weight of an agent's update in the mean: the size of its data, or the samples of one round.
+   */
   static long weight(TrainingPlan run, Dataset train) {
     return run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES
         ? train.size()
@@ -74,8 +76,8 @@ final class LocalWork implements ClientWork {
   }
 
   /**
-   * If time runs out, the update has fewer steps and counts for less. Not in private runs, where
-   * all count the same.
+   * Trains for one round. If the deadline nears, it stops early, and the update gets a smaller
+   * weight. A private run always takes all steps, because all its updates have the same weight.
    */
   private ClientUpdate train(RunModel model, Turn turn) throws InterruptedException {
     int round = model.nextRound();
@@ -113,6 +115,7 @@ final class LocalWork implements ClientWork {
         });
   }
 
+  /** Tells the device's owner if time ran out before all steps were done. */
   static void checkSpeed(int steps, int all, double seconds, Turn turn) {
     if (steps < all) {
       turn.tooSlow(
@@ -122,8 +125,8 @@ final class LocalWork implements ClientWork {
   }
 
   /**
-   * The samples of a round. In a private run nobody else knows them. Otherwise the same run,
-   * started twice, once without this agent, would differ by its update.
+   * Draws the samples of a round. A private run draws them secretly. Otherwise an operator could
+   * repeat the run without this agent, and learn its update from the difference of the sums.
    */
   private int[] samples(int round) {
     return run.isPrivate()

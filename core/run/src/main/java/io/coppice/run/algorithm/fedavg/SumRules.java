@@ -13,18 +13,24 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Settings with which even an honest operator's sums would show single samples. Every agent and
- * keeper refuses them in a private run without noise. An audit does not check them. They stop no
- * hostile operator; owners decide about each run that differs from the defaults.
+ * Finds settings with which the sum of all agents' updates could reveal single samples. Agents and
+ * keepers refuse them in a run with secure aggregation but without differential privacy. The audit
+ * does not check them, so they may become stricter.
+ *
+ * <p>These rules prevent an honest operator's mistakes, but do not stop a hostile one. Therefore
+ * data owners must also approve each run that differs from the defaults.
  */
 final class SumRules {
 
-  /** With fewer samples per learning rate, the last steps of an agent show theirs. */
+  /**
+   * The smallest ratio of batch size to learning rate. Below it, the samples of an agent's last
+   * steps can be recovered from the sum.
+   */
   private static final double MIN_BATCH = 100;
 
   private SumRules() {}
 
-  /** Finds what could show single people, in a private run that is valid otherwise. */
+  /** Reports each such setting of a private run that is otherwise valid. */
   static void check(TrainingRun run, Problems rules) {
     LocalTraining training = run.getTraining();
     long samples = (long) training.getLocalSteps() * training.getBatchSize();

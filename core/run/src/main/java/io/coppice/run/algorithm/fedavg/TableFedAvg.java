@@ -25,12 +25,17 @@ import io.coppice.schemas.TrainingRun;
 import java.util.List;
 
 /**
- * Federated averaging for tables, with large but clipped steps. In each round, agents also sum the
- * model's errors on rows that they hold out. These sums choose the best round.
+ * Federated averaging for tables, with a high learning rate and clipped gradients. In each round,
+ * agents also report the model's error on rows that they do not train on. The sums of these errors
+ * decide which round's model is the result.
  */
 public final class TableFedAvg extends NetworkAlgorithm {
 
-  /** Largest change of a parameter in a round / learning rate. Clipped gradients need little. */
+  /**
+   * The default of {@code privacy.range}, as a multiple of the learning rate. That range is the
+   * largest change of a parameter that a private update can encode. It can be small, because
+   * gradients are clipped.
+   */
   private static final double RANGE = 4;
 
   /** The largest default learning rate. */
@@ -65,7 +70,10 @@ public final class TableFedAvg extends NetworkAlgorithm {
             run -> run.getPrivacy() == null ? TensorEncoding.FLOAT32 : TensorEncoding.INT64));
   }
 
-  /** The largest learning rate that a private run allows for its batch. */
+  /**
+   * The default learning rate: the largest that {@link SumRules} allows for the batch size, up to a
+   * cap that is lower for regression.
+   */
   private static double learningRate(TrainingRun run) {
     return Math.min(
         DataSettings.hasTarget(run) ? 0.1 : MAX_LEARNING_RATE,

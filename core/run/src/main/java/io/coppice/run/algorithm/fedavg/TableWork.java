@@ -20,7 +20,10 @@ import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** An agent's round of {@link TableFedAvg}: it validates the common model, and then trains it. */
+/**
+ * An agent's part of {@link TableFedAvg} in one run. In each round, it scores the shared model on
+ * its held-out rows, and then trains it on the other rows.
+ */
 final class TableWork implements ClientWork {
 
   private static final SecureRandom SECRET = new SecureRandom();

@@ -1,5 +1,6 @@
 /**
- * Federated averaging (McMahan et al., 2017), with PruneFL's initial pruning and importance. Its
- * rules keep the sums of a private run from showing single people.
+ * Federated averaging (McMahan et al., 2017), with a variant for tables. Agents here also do their
+ * part of PruneFL: they measure each weight's importance, and one of them prunes the model before
+ * round 0. {@code SumRules} refuses settings with which a private run could reveal single samples.
  */
 package io.coppice.run.algorithm.fedavg;
