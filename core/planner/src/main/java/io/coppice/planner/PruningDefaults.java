@@ -268,7 +268,6 @@ final class PruningDefaults {
    * pruning.
    */
   static Optional<Diagnostic> tooShort(TrainingPlan run) {
-
     if (!MaskPolicy.of(run.definition()).prunesSlowly() || run.firstRound() < 0) {
       return Optional.empty();
     }

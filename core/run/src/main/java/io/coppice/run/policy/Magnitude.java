@@ -44,12 +44,6 @@ public final class Magnitude implements MaskPolicy {
   }
 
   @Override
-  public void check(TrainingRun run) {
-    PolicyChecks.targetDensity(this, run);
-    PolicyChecks.noInitialPruning(this, run);
-  }
-
-  @Override
   public DecisionSchedule schedule(TrainingRun run) {
     int decisions = (int) Math.round(run.getRounds() / 3.0);
     return new DecisionSchedule(0, 1, decisions - 1, DecisionUpload.NOTHING);

@@ -125,13 +125,18 @@ public interface MaskPolicy {
   }
 
   /**
-   * Checks that the settings suit the policy.
+   * Checks that the settings suit the policy. By default, it checks only that a policy that {@link
+   * #needsDensity} has one.
    *
    * @param run a definition without its {@link #schedule}, in which each single value is in range
    * @throws IllegalArgumentException with a sentence that names the wrong setting, and what is
    *     allowed
    */
-  default void check(TrainingRun run) {}
+  default void check(TrainingRun run) {
+    if (needsDensity()) {
+      PolicyChecks.targetDensity(this, run);
+    }
+  }
 
   /**
    * The rounds after which the policy decides a new mask, and what agents upload for that.

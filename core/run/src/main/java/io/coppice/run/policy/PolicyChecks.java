@@ -23,15 +23,4 @@ final class PolicyChecks {
         density == null ? "none" : density);
     return density;
   }
-
-  /**
-   * Refuses the warm start, in which one agent prunes with PruneFL before round 0. Its mask would
-   * replace the one that this policy expects to start from.
-   */
-  static void noInitialPruning(MaskPolicy policy, TrainingRun run) {
-    checkArgument(
-        run.getInitialPruning() == null,
-        "Policy %s has no initial pruning; remove pruning.initial.",
-        policy.name());
-  }
 }

@@ -28,12 +28,6 @@ public final class SnipPolicy implements MaskPolicy {
   }
 
   @Override
-  public void check(TrainingRun run) {
-    PolicyChecks.targetDensity(this, run);
-    PolicyChecks.noInitialPruning(this, run);
-  }
-
-  @Override
   public DecisionSchedule schedule(TrainingRun run) {
     return new DecisionSchedule(0, 1, 0, DecisionUpload.NOTHING);
   }

@@ -107,7 +107,7 @@ public final class UnitPruning implements MaskPolicy {
 
   @Override
   public void check(TrainingRun run) {
-    PolicyChecks.noInitialPruning(this, run);
+
     checkArgument(
         ImportedNetwork.hasLayers(run),
         "Policy units needs to know the network's layers, which an .npz file does not have; use"

@@ -3,12 +3,10 @@ package io.coppice.run.policy;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.TrainingRun;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Policies refuse wrong definitions before the run starts, and say what is allowed. */
 class PolicyChecksTest {
@@ -31,15 +29,6 @@ class PolicyChecksTest {
         String.format(
             "Policy %s needs pruning.density above 0 and below 1, not %s.",
             policy, density == null ? "none" : density));
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"magnitude", "snip"})
-  void rejectsInitialPruning(String policy) {
-    TrainingRun.Builder definition = PolicyRun.definition(policy, 0.5);
-    definition.setInitialPruning(new InitialPruning(20, 1, 1, 1, 0.5, 0.1, 5, 1000L));
-    assertRefused(
-        definition, "Policy " + policy + " has no initial pruning; remove pruning.initial.");
   }
 
   @Test

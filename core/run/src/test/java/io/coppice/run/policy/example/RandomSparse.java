@@ -34,13 +34,6 @@ public final class RandomSparse implements MaskPolicy {
   }
 
   @Override
-  public void check(TrainingRun run) {
-    if (run.getPruning().getTargetDensity() == null) {
-      throw new IllegalArgumentException("Policy random-sparse needs a target density.");
-    }
-  }
-
-  @Override
   public DecisionSchedule schedule(TrainingRun run) {
     int every = run.getPruning().getReconfigureEvery();
     return new DecisionSchedule(every, every, run.getRounds() - 1, DecisionUpload.NOTHING);
