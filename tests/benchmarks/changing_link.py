@@ -15,7 +15,7 @@ import sys
 import matplotlib.pyplot as plt
 
 from against_flower import DIGITS, OURS, PARTNERS, Trial
-from coalition import found
+from overhead import found
 
 FAST, SLOW = 10e6, 64e3  # bits per second
 EVERY = 25  # rounds between two decisions

@@ -4,7 +4,7 @@
 
 docs/results.md says what DATA holds, and what is compared. RESULTS gets results.md and the
 plots. It keeps the reports of finished runs, so the same command resumes.
-Needs pandas, scikit-learn, lightgbm, matplotlib and onnx.
+Needs pandas, scikit-learn, lightgbm and matplotlib.
 """
 
 import argparse
@@ -21,7 +21,6 @@ from pathlib import Path
 import lightgbm
 import matplotlib.pyplot as plt
 import numpy as np
-import onnx
 import pandas as pd
 from sklearn.dummy import DummyClassifier
 from sklearn.impute import SimpleImputer
@@ -30,7 +29,7 @@ from sklearn.metrics import accuracy_score, f1_score, r2_score, roc_auc_score
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-import coalition
+from against_flower import OURS
 
 HERE = Path(__file__).resolve().parent
 PARTS = ("train", "test")
@@ -258,49 +257,6 @@ def save(figure, file):
     figure.savefig(file, transparent=True, metadata={"Date": None})
 
 
-def write_untrained(pruned, file, seed):
-    """Writes the layers of an exported conv2 with random weights, drawn as those of conv2 are.
-
-    With PyTorch's default for linear layers, this rival would learn far more slowly.
-    """
-    model = onnx.load(pruned)
-    tensors = {tensor.name: tensor for tensor in model.graph.initializer}
-    random = np.random.default_rng(seed)
-    for node in model.graph.node:
-        if node.op_type in ("Conv", "Gemm"):
-            weight, bias = (tensors[name] for name in node.input[1:])
-            by_inputs = np.sqrt(bias.dims[0] / np.prod(weight.dims))
-            of_weight = np.sqrt(6 / bias.dims[0]) if node.op_type == "Gemm" else by_inputs
-            for tensor, bound in (weight, of_weight), (bias, by_inputs):
-                values = random.uniform(-bound, bound, tensor.dims).astype(np.float32)
-                tensor.CopyFrom(onnx.numpy_helper.from_array(values, tensor.name))
-    del model.metadata_props[:]  # otherwise Coppice would take it for a trained model
-    onnx.save(model, file)
-
-
-def race(results, seed, coppice):
-    """The curve of each racer: a real coalition, until it reaches the target."""
-    def curve(name, *options, export=None):
-        print(f"The race, {name} ...", flush=True)
-        return cached(
-            results / f"race-{name}.json", lambda: coalition.curve(coppice, seed, options, export))
-
-    pruned, final = results / "pruned.onnx", results.absolute() / "final.onnx"
-    curves = {"pruned": curve("pruned", *coalition.CONV2, export=pruned)}
-    write_untrained(pruned, final, seed)
-    dense = ("--pruning", "none")
-    return curves | {
-        "final": curve("final", "--model", final, *coalition.CONV2_STEPS, *dense),
-        "small": curve("small", "--model", "lenet5", *dense),
-        "unpruned": curve("unpruned", *coalition.CONV2, *dense)}
-
-
-def finishes(curves):
-    """The last round of each racer, with the calculated time of its traffic on a thin link."""
-    last = pd.DataFrame({name: curve[-1] | {"rounds": len(curve)} for name, curve in curves.items()}).T
-    return last.assign(minutes=last.MB * 8e6 / coalition.IMAGE_LINK / 60)
-
-
 def draw(scores, colours, file):
     """A row for each table. Zero is the score alone, so every loss is on the left."""
     figure, axes = new_plot(colours, 1 + 0.26 * len(scores))
@@ -340,10 +296,10 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=Path)
     parser.add_argument("results", type=Path)
-    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all, and the race")
+    parser.add_argument("--sets", nargs="+", help="names of tables and photos; default: all")
     parser.add_argument("--seeds", nargs="+", type=int, default=[1], help="default: 1")
     parser.add_argument("--flower", metavar="PYTHON", help="a Python with Flower and PyTorch")
-    parser.add_argument("--coppice", type=os.path.abspath, default=coalition.OURS, help="another build")
+    parser.add_argument("--coppice", type=os.path.abspath, default=OURS, help="another build")
     options = parser.parse_args()
     warnings.filterwarnings("ignore", "The argument 'eval_set'")  # older versions have no other
     sets = find_sets(options.data)
@@ -364,13 +320,10 @@ def main():
                 for seed in options.seeds).mean()
     scores = pd.DataFrame(of_tables).T
     tables = [markdown(one) for one in (scores, pd.DataFrame(of_photos).T) if len(one)]
-    curves = {} if options.sets else race(options.results, options.seeds[0], options.coppice)
     if of_tables:
         tables.insert(1, losses(scores))
         for theme, colours in THEMES.items():
             draw(scores, colours, options.results / f"results-{theme}.svg")
-    if curves:
-        tables.append(markdown(finishes(curves)))
     if options.flower:
         tables += [flower(it, options.flower, options.seeds) for it in ("laptop", "coalition")]
     else:

@@ -6,7 +6,7 @@ import pathlib
 import threading
 
 import numpy as np
-from pytorch_fedavg import CLASSES, Agent, idx
+from pytorch_mnist import CLASSES, Agent, idx
 from pytorch_step import BATCH, lenet5, torch
 
 DATA, SEED = pathlib.Path(os.environ["DATA"]), int(os.environ["SEED"])

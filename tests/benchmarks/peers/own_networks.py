@@ -17,7 +17,7 @@ import argparse
 import json
 import pathlib
 
-from pytorch_fedavg import idx
+from pytorch_mnist import idx
 from pytorch_step import torch
 
 AGENTS = 10

@@ -25,19 +25,18 @@ def linear(inputs, outputs, slope=None, mode="fan_in"):
     return layer
 
 
-def conv2(classes=62, units=(32, 64, 2048)):
-    first, second, third = units
+def conv2():
     return nn.Sequential(
-        nn.Conv2d(1, first, 5, padding=2),
+        nn.Conv2d(1, 32, 5, padding=2),
         nn.ReLU(),
         nn.MaxPool2d(2),
-        nn.Conv2d(first, second, 5, padding=2),
+        nn.Conv2d(32, 64, 5, padding=2),
         nn.ReLU(),
         nn.MaxPool2d(2),
         nn.Flatten(),
-        linear(second * 7 * 7, third, 0, "fan_out"),
+        linear(64 * 7 * 7, 2048, 0, "fan_out"),
         nn.ReLU(),
-        linear(third, classes, 0, "fan_out"),
+        linear(2048, 62, 0, "fan_out"),
     )
 
 
