@@ -1,24 +1,18 @@
 """The trials 'laptop' and 'coalition' of side-by-side. docs/performance.md explains the setups."""
 
-import contextlib
-import gzip
 import json
 import math
 import os
 import pathlib
 import shutil
 import statistics
-import tempfile
 from functools import partial
 
-from meters import Program, Wire, free_port, is_listening
+from harness import DIGITS, EVALUATED, OURS, PARTNERS, PEERS, Trial, print_table
+from meters import Wire, free_port, is_listening
 
-HOME = pathlib.Path(__file__).resolve().parents[2]
-OURS, DIGITS, PEERS = HOME / "coppice", HOME / "data/mnist", HOME / "tests/benchmarks/peers"
-PARTNERS = ["north", "east", "west"]
 DEMO_ROUNDS = 50
 PRIVATE_ROUNDS = 21
-EVALUATED = r"^round (\d+).*?accuracy (\d\.\d+)"
 CERTIFICATE = (
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out tls.pem"
     " -subj /CN=flower -addext subjectAltName=IP:127.0.0.1"
@@ -37,16 +31,12 @@ here = {address = "%s", root-certificates = "%s"}
 """
 
 
-class Trial(contextlib.ExitStack):
-    """One setup with one seed. Its programs and files end with it."""
+class FlowerTrial(Trial):
+    """A trial that can also start Flower's programs, from the environment of 'python'."""
 
     def __init__(self, python, seed, rounds):
-        super().__init__()
-        self.python, self.seed, self.rounds = python, seed, rounds
-        self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
-
-    def start(self, *command, answers="", **environment):
-        return self.enter_context(Program(command, self.directory, environment, answers))
+        super().__init__(seed, rounds)
+        self.python = python
 
     def flower(self, *command, partner=None, log="WARNING"):
         return self.start(
@@ -66,17 +56,6 @@ class Trial(contextlib.ExitStack):
             RAY_USAGE_STATS_ENABLED=0,
             RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0,  # keeps Ray on the loopback address, also on Linux
         )
-
-    def digits_of(self, partner):
-        """Writes a copy of the digits with every third training image."""
-        copy = shutil.copytree(DIGITS, self.directory / f"{partner}-digits")
-        for name, header, size in ("train-images-idx3-ubyte.gz", 16, 28 * 28), ("train-labels-idx1-ubyte.gz", 8, 1):
-            whole = gzip.decompress((copy / name).read_bytes())
-            items = [whole[at : at + size] for at in range(header, len(whole), size)]
-            own = items[PARTNERS.index(partner) :: len(PARTNERS)]
-            content = b"".join([whole[:4], len(own).to_bytes(4, "big"), whole[8:header], *own])
-            (copy / name).write_bytes(gzip.compress(content, 1))
-        return copy
 
     def curve(self, run):
         """Waits for the last round. Returns numbers, seconds and accuracies of the evaluated rounds."""
@@ -185,35 +164,8 @@ SETUPS = {
 }
 
 
-def text(figure, value):
-    if figure in ("accuracy", "score"):
-        return f"{value:.3f}"
-    return f"{value:.1f}" if value < 10 and figure != "rounds" else f"{value:,.0f}"
-
-
-def spread(figure, runs):
-    values = [run[figure] for run in runs]
-    median, least, most = (text(figure, of(values)) for of in (statistics.median, min, max))
-    return median if least == most else f"{median} ({least}–{most})"
-
-
 def compare(name, python, seeds):
     python = pathlib.Path(shutil.which(python) or python).absolute()
     if not python.with_name("flwr").exists():
         raise SystemExit(f"There is no flwr beside {python}; install flwr[simulation] 1.29 and PyTorch there.")
-    print_table(SETUPS[name], partial(Trial, python), seeds)
-
-
-def print_table(setups, new_trial, seeds):
-    """Runs the setups in turns. Prints a Markdown table of medians and ranges."""
-    columns = {title: [] for title in setups}
-    for seed in seeds:
-        for title, (setup, rounds) in setups.items():
-            with new_trial(seed, rounds) as trial:
-                figures = setup(trial)
-            columns[title].append(figures)
-            print(f"seed {seed}, {title}:", "; ".join(f"{it}: {text(it, figures[it])}" for it in figures), flush=True)
-    print("\n| |", " | ".join(columns), "|")
-    print("|---" * (1 + len(columns)) + "|")
-    for figure in figures:
-        print("|", figure, "|", " | ".join(spread(figure, runs) for runs in columns.values()), "|")
+    print_table(SETUPS[name], partial(FlowerTrial, python), seeds)

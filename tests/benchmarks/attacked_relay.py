@@ -29,7 +29,9 @@ import uuid
 
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-HOME = pathlib.Path(__file__).resolve().parents[2]
+from harness import HOME, OURS
+from meters import free_port
+
 TLS = ssl.create_default_context()
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 KINDS = ("offsets", "index", "write", "connect")
@@ -203,12 +205,11 @@ def main():
     parser.add_argument("attack", nargs="*", help="by default, all")
     parser.add_argument("--seconds", type=float, default=5, help="of each measurement")
     parser.add_argument("--attacker", default="127.0.0.2", help="its address; the partners have 127.0.0.1")
-    parser.add_argument("--coppice", default=str(HOME / "coppice"), help="the command, to compare versions")
+    parser.add_argument("--coppice", default=OURS, help="the command, to compare versions")
     options = parser.parse_args()
     ours, attackers = sorted(os.sched_getaffinity(0))[:2]
     os.sched_setaffinity(0, {ours})
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = free_port()
     with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
             [options.coppice, "host", f"localhost:{port}"], cwd=directory, stdout=subprocess.PIPE, text=True,
             env=os.environ | {"COPPICE_JAVA_OPTS": "-Xmx1g"}) as host:

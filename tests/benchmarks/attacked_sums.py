@@ -22,7 +22,8 @@ import torch
 from torch import nn
 from torch.nn import functional
 
-DIGITS = pathlib.Path(__file__).resolve().parents[2] / "data/mnist"
+from harness import DIGITS
+
 PARTNERS, BATCH, RATE = 3, 20, 0.1
 MOST_TARGETS = 300
 SAME = 0.97  # two images with this correlation look the same to people

@@ -11,11 +11,11 @@ import json
 import pathlib
 import statistics
 import sys
+from functools import partial
 
 import matplotlib.pyplot as plt
 
-from against_flower import DIGITS, OURS, PARTNERS, Trial
-from overhead import found
+from harness import DIGITS, EVALUATED, OURS, PARTNERS, Trial, cached, start_coalition
 
 FAST, SLOW = 10e6, 64e3  # bits per second
 EVERY = 25  # rounds between two decisions
@@ -33,7 +33,7 @@ def printed_json(trial, *command):
 def train(trial, cost):
     """Returns the figures of each round."""
     own = [trial.digits_of(name) for name in PARTNERS]
-    _, partners, links = found(trial, OURS, own, DIGITS, FAST)
+    _, partners, links = start_coalition(trial, OURS, own, DIGITS, FAST)
     for name, data, partner in zip(PARTNERS, own, partners):
         partner.process.kill()  # it has made the keys, but would refuse an open run
         access = ["--command-config", f"{name}/relay.properties", "--key-file", f"{name}/partner.pem"]
@@ -46,7 +46,7 @@ def train(trial, cost):
             link.bytes_per_second = (SLOW if FALL <= number < RECOVERY else FAST) / 8
     trial.start(OURS, "audit", "verify").finish()
     masks = [record["value"] for record in printed_json(trial, "tail", "masks")]
-    accuracies = {int(match[1]): float(match[2]) for _, match in run.printed(r"^round (\d+).*?accuracy (\d\.\d+)")}
+    accuracies = {int(match[1]): float(match[2]) for _, match in run.printed(EVALUATED)}
     closed = [it["timestamp"] / 1e3 for it in printed_json(trial, "tail", "rounds") if "closedAt" in json.dumps(it)]
     rounds = []
     for number, (start, end) in enumerate(itertools.pairwise(closed)):
@@ -56,12 +56,9 @@ def train(trial, cost):
     return rounds
 
 
-def cached(results, cost, seed):
-    file = results / f"{cost}-{seed}.json"
-    if not file.exists():
-        with Trial(None, seed, ROUNDS) as trial:
-            file.write_text(json.dumps(train(trial, cost)))
-    return json.loads(file.read_text())
+def measure(cost, seed):
+    with Trial(seed, ROUNDS) as trial:
+        return train(trial, cost)
 
 
 def print_medians(cost, runs):
@@ -92,7 +89,10 @@ def plot(runs, file):
 def main(results, *seeds):
     results = pathlib.Path(results)
     results.mkdir(exist_ok=True)
-    runs = {cost: [cached(results, cost, seed) for seed in seeds or (0, 1, 2)] for cost in COSTS}
+    runs = {
+        cost: [cached(results / f"{cost}-{seed}.json", partial(measure, cost, seed)) for seed in seeds or (0, 1, 2)]
+        for cost in COSTS
+    }
     for cost in COSTS:
         print_medians(cost, runs[cost])
     plot({cost: runs[cost][0] for cost in COSTS}, results / "changing-link.svg")

@@ -29,7 +29,7 @@ from sklearn.metrics import accuracy_score, f1_score, r2_score, roc_auc_score
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-from against_flower import OURS
+from harness import OURS, cached
 
 HERE = Path(__file__).resolve().parent
 PARTS = ("train", "test")
@@ -55,13 +55,6 @@ MIN_OF_CATEGORY = 20  # rows; LightGBM makes no smaller leaf
 METRICS = {
     "R²": r2_score, "AUC": roc_auc_score, "accuracy": accuracy_score,
     "macro F1": partial(f1_score, average="macro")}
-
-
-def cached(file, measure):
-    """Returns what 'measure' returns, and keeps it in a JSON file for the next call."""
-    if not file.exists():
-        file.write_text(json.dumps(measure()))
-    return json.loads(file.read_text())
 
 
 def write_sites(parts, data):

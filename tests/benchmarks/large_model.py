@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 
-from against_flower import HOME, OURS, PEERS, Trial
+from harness import HOME, OURS, PEERS, Trial
 from meters import Proxy, cpu_seconds, disk_megabytes, free_port, peak_rss
 
 SCRIPT = [sys.executable, "-u", PEERS / "large_partner.py"]
@@ -107,5 +107,5 @@ if __name__ == "__main__":
     arguments, run_options = parser.parse_known_args()
     if arguments.rounds < 3:
         parser.error(f"--rounds is {arguments.rounds}; it must be at least 3.")
-    with Trial(None, None, arguments.rounds) as setup:
+    with Trial(rounds=arguments.rounds) as setup:
         measure(setup, arguments.network, arguments.partners, run_options)

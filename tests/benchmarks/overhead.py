@@ -5,8 +5,8 @@ import pathlib
 import shutil
 from functools import partial
 
-from against_flower import OURS, PARTNERS, Trial, print_table
-from meters import ThinLink, free_port, kafka_requests
+from harness import OURS, PARTNERS, Trial, print_table, start_coalition
+from meters import kafka_requests
 
 ROUNDS = 50
 WARM_ROUND = 10
@@ -26,32 +26,10 @@ def deal(trial, table):
     return files
 
 
-def found(trial, coppice, own, test, bits_per_second=None):
-    """Returns the host, the partners and their links, when all are ready."""
-    port = free_port()
-    host = trial.start(coppice, "host", f"127.0.0.1:{port}", "--test-data", test)
-    host.wait_for("Ctrl-C ends it")
-    trial.start(coppice, "invite", *PARTNERS).finish()
-    partners, links = [], []
-    for name, data in zip(PARTNERS, own):
-        options = ["--data", data, "--max-epsilon", "none"]
-        # Stored answers: noise is optional, and any recipe is allowed.
-        (trial.directory / name).mkdir()
-        (trial.directory / name / "noise.json").write_text('{"need": "OPTIONAL"}')
-        (trial.directory / name / "any-recipe.json").write_text('{"yes": true}')
-        if bits_per_second:
-            links.append(trial.enter_context(ThinLink(port, bits_per_second)))
-            options += ["--proxy", f"http://{links[-1].address}"]
-        partners.append(trial.start(coppice, "join", f"{name}.invitation", *options, answers="yes\n" * 3))
-    for partner in partners:
-        partner.wait_for(r"Ready\.")
-    return host, partners, links
-
-
 def measure(trial, coppice, table):
     """All times count from 'run start'."""
     *own, test = deal(trial, table)
-    host, partners, links = found(trial, coppice, own, test, FAST_LINK)
+    host, partners, links = start_coalition(trial, coppice, own, test, FAST_LINK)
     requests = trial.enter_context(kafka_requests(host))
     idle = sum(program.cpu_seconds() for program in (host, *partners))
     # This network trains alike in all versions, and no validation ends it early.
@@ -83,4 +61,4 @@ def compare(other, table, seeds):
     """Prints a table that compares the build whose command is 'other' with this one."""
     commands = {"the other": pathlib.Path(other).absolute(), "ours": OURS}
     setups = {title: (partial(measure, coppice=command, table=table), ROUNDS) for title, command in commands.items()}
-    print_table(setups, partial(Trial, None), seeds)
+    print_table(setups, Trial, seeds)

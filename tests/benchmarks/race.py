@@ -16,7 +16,7 @@ import statistics
 import sys
 import urllib.request
 
-from against_flower import OURS, Trial
+from harness import OURS, Trial, cached
 
 RACE = "--agents 3 --link 128kbit --rounds 200 --set evaluation.every=1 --set training.learning-rate-decay=1"
 CONTESTANTS = {
@@ -38,7 +38,7 @@ def follow(options, limit):
 
     Reads the figures from the page, which includes the warm start.
     """
-    with Trial(None, None, None) as trial:
+    with Trial() as trial:
         page, run = trial.start(OURS, *f"{options} {RACE}".split()).wait_for(r"(http://[^/]+)\S*?(comparison-[\w-]+)").groups()
         rounds = {}
         with urllib.request.urlopen(f"{page}/api/live?run={run}") as events:
@@ -65,11 +65,9 @@ def main(results):
     def race(name, settings, seed, limit=LONGEST_SECONDS):
         steps, optimiser = settings
         file = results / f"{name}-{steps}-{optimiser}-{seed}.json"
-        if not file.exists():
-            options = CONTESTANTS[name].format(warm_rounds=warm_rounds.get(seed))
-            options += f" --local-steps {steps} --set training.server-optimiser={optimiser} --seed {seed}"
-            file.write_text(json.dumps(follow(options, limit)))
-        run = json.loads(file.read_text())
+        options = CONTESTANTS[name].format(warm_rounds=warm_rounds.get(seed))
+        options += f" --local-steps {steps} --set training.server-optimiser={optimiser} --seed {seed}"
+        run = cached(file, lambda: follow(options, limit))
         warm_rounds.setdefault(seed, run["warm_rounds"])
         print(f"  {file.stem}:", *(f"{cost(run['curve'], it):.0f} s to {it}" for it in TARGETS), sep="  ", flush=True)
         return run["curve"]

@@ -7,14 +7,14 @@ RESULTS gets the plot, and keeps finished runs, so the same command resumes. The
 hour on two cores.
 """
 
-import json
 import pathlib
 import re
 import sys
+from functools import partial
 
 import matplotlib.pyplot as plt
 
-from against_flower import EVALUATED, HOME, PARTNERS, Trial
+from harness import EVALUATED, HOME, PARTNERS, Trial, cached
 from meters import Proxy, free_port
 
 RUNS = {
@@ -57,17 +57,18 @@ def measure(trial, data, options):
     }
 
 
+def measure_in_new_trial(data, options):
+    with Trial() as trial:
+        return measure(trial, data, options)
+
+
 def main(results, data):
     results = pathlib.Path(results)
     results.mkdir(exist_ok=True)
     plt.rcParams["svg.fonttype"] = "none"
     figure, axis = plt.subplots(figsize=(7, 4), layout="constrained")
     for name, options in RUNS.items():
-        file = results / f"{name}.json"
-        if not file.exists():
-            with Trial(None, None, None) as trial:
-                file.write_text(json.dumps(measure(trial, pathlib.Path(data).resolve(), options), indent=1))
-        run = json.loads(file.read_text())
+        run = cached(results / f"{name}.json", partial(measure_in_new_trial, pathlib.Path(data).resolve(), options))
         megabytes, accuracies = zip(*run["curve"])
         axis.plot(megabytes, accuracies, marker="o", markersize=4, label=name)
         print(f"{name}: {accuracies[-1]:.3f} for {megabytes[-1]:.0f} MB, a file of {run['file, MB']:.1f} MB", flush=True)
