@@ -60,13 +60,15 @@ class FlowerTrial(Trial):
     def curve(self, run):
         """Waits for the last round. Returns numbers, seconds and accuracies of the evaluated rounds."""
         run.wait_for(rf"^round {self.rounds - 1}\b.*accuracy")
-        return zip(*((int(match[1]), seconds, float(match[2])) for seconds, match in run.printed(EVALUATED)))
+        rounds = [(int(match[1]), seconds, float(match[2])) for seconds, match in run.printed(EVALUATED)]
+        return zip(*rounds, strict=True)
 
 
 def laptop_figures(trial, run, traffic):
     _, seconds, accuracies = trial.curve(run)
+    reached = (at for at, accuracy in zip(seconds, accuracies, strict=True) if accuracy >= 0.95)
     return {
-        "seconds to accuracy 0.95": next((at for at, it in zip(seconds, accuracies) if it >= 0.95), math.inf),
+        "seconds to accuracy 0.95": next(reached, math.inf),
         "seconds to the last round": seconds[-1],
         "accuracy": accuracies[-1],
         "MB up and down": traffic / 1e6,

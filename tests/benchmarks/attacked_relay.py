@@ -78,7 +78,8 @@ class Client:
         self.metrics = self.runs.replace("runs", "metrics")
         schema_id, schema = self.text("GET", "/v1/schemas/metrics").split("\n", 1)
         events = [event["name"] for event in json.loads(schema)["fields"][1]["type"]]
-        self.present = struct.pack(">bi", 0, int(schema_id)) + avro_text(RUN) + avro_number(events.index("AgentPresent"))
+        header = struct.pack(">bi", 0, int(schema_id))
+        self.present = header + avro_text(RUN) + avro_number(events.index("AgentPresent"))
 
     def log_in(self):
         challenge = self.text("GET", "/v1/challenge")

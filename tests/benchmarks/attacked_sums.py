@@ -104,7 +104,8 @@ def attack(network, samples, rounds, steps):
     losses = functional.cross_entropy(model(images[targets]).double(), labels[targets], reduction="none")
     accuracy = (model(images[-2000:]).argmax(1) == labels[-2000:]).float().mean()
     own, chance = exposed.float().view(2, -1).mean(1)
-    print(f"{network}, {samples} samples, {rounds} x {steps}: accuracy {accuracy:.3f}, exposed {own:.1%} (strangers {chance:.1%}),"
+    print(f"{network}, {samples} samples, {rounds} x {steps}: accuracy {accuracy:.3f},"
+          f" exposed {own:.1%} (strangers {chance:.1%}),"
           f" AUC {auc(alignment):.2f} (final model {auc(-losses):.2f})", flush=True)
 
 

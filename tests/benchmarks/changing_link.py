@@ -2,7 +2,7 @@
 
     python3 tests/benchmarks/changing_link.py RESULTS [SEED ...]
 
-Three agents train LeNet-5 on the digits, each through a relay and its own proxy. They are told nothing about the change.
+Three agents train LeNet-5 on the digits, each through a relay and its own proxy. They are not told about the change.
 RESULTS gets the plot of the first seed, and keeps finished runs, so the same command resumes. A run takes 15 minutes.
 """
 
@@ -34,11 +34,12 @@ def train(trial, cost):
     """Returns the figures of each round."""
     own = [trial.digits_of(name) for name in PARTNERS]
     _, partners, links = start_coalition(trial, OURS, own, DIGITS, FAST)
-    for name, data, partner in zip(PARTNERS, own, partners):
+    for name, data, partner in zip(PARTNERS, own, partners, strict=True):
         partner.process.kill()  # it has made the keys, but would refuse an open run
         access = ["--command-config", f"{name}/relay.properties", "--key-file", f"{name}/partner.pem"]
         trial.start(OURS, "agent", "--id", f"{name}-agent", "--data", data, "--http-port", 0, *access)
-    settings = f"--no-privacy --agents 3 --model lenet5 --pruning prunefl --rounds {ROUNDS} --seed {trial.seed} --set cost={cost}"
+    settings = f"--no-privacy --agents 3 --model lenet5 --pruning prunefl --rounds {ROUNDS}"
+    settings += f" --seed {trial.seed} --set cost={cost}"
     run = trial.start(OURS, "run", "start", "--watch", *settings.split())
     for number in range(0, ROUNDS, 5):
         run.wait_for(rf"^round {number}\b")
@@ -52,7 +53,8 @@ def train(trial, cost):
     for number, (start, end) in enumerate(itertools.pairwise(closed)):
         mask = [it for it in masks if it["effectiveRound"] <= number][-1]
         speed = mask["cost"] and mask["cost"]["profile"]["bytesPerSecond"] * 8 / 1e3
-        rounds.append({"seconds": end - start, "density": mask["density"], "kbit/s": speed, "accuracy": accuracies.get(number)})
+        accuracy = accuracies.get(number)
+        rounds.append({"seconds": end - start, "density": mask["density"], "kbit/s": speed, "accuracy": accuracy})
     return rounds
 
 
@@ -74,7 +76,7 @@ def plot(runs, file):
     plt.rcParams["svg.fonttype"] = "none"
     figure, axes = plt.subplots(3, sharex=True, figsize=(7, 5), layout="constrained")
     titles = {"kbit/s": "kbit/s behind\nthe mask", "density": "density", "seconds": "seconds\nper round"}
-    for axis, (key, title) in zip(axes, titles.items()):
+    for axis, (key, title) in zip(axes, titles.items(), strict=True):
         axis.axvspan(FALL, RECOVERY, color="0.92", label="links at 64 kbit/s")
         for cost, run in runs.items():
             axis.plot([it[key] for it in run], drawstyle="steps-post", label=f"cost={cost}")

@@ -65,7 +65,7 @@ def write_sites(parts, data):
         for part in parts:
             part["site"] = part.site.replace(smallest, "+".join(smallest))
     data.mkdir(parents=True, exist_ok=True)
-    for name, part in zip(PARTS, parts):
+    for name, part in zip(PARTS, parts, strict=True):
         part.to_csv(data / f"{name}.csv", index=False)
 
 

@@ -50,7 +50,7 @@ def start_coalition(trial, coppice, own, test, bits_per_second=None):
     host.wait_for("Ctrl-C ends it")
     trial.start(coppice, "invite", *PARTNERS).finish()
     partners, links = [], []
-    for name, data in zip(PARTNERS, own):
+    for name, data in zip(PARTNERS, own, strict=True):
         options = ["--data", data, "--max-epsilon", "none"]
         # Stored answers: noise is optional, and any recipe is allowed.
         (trial.directory / name).mkdir()

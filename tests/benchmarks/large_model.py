@@ -90,7 +90,8 @@ def measure(trial, network, partners, options):
         per_round = (last[cost] - second[cost]) / (trial.rounds - 2)
         print(f"| {cost} | {per_round:.1f} | {end[cost] - last[cost]:.1f} | {end[cost] - start[cost]:.1f} |")
     host, *others = coalition.by_machine(coalition.memory)
-    print(f"\nPeak memory: {host:.0f} MB for the host, {max(others):.0f} MB for a partner's Java and Python.", flush=True)
+    print(f"\nPeak memory: {host:.0f} MB for the host, {max(others):.0f} MB for a partner's Java and Python.",
+          flush=True)
 
     audit = trial.start(OURS, "audit", "verify", "large")
     audit.reader.join()
@@ -100,7 +101,8 @@ def measure(trial, network, partners, options):
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter, allow_abbrev=False)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter, allow_abbrev=False)
     parser.add_argument("network", help="a number of parameters, or a name of torchvision")
     parser.add_argument("--partners", type=int, default=3)
     parser.add_argument("--rounds", type=int, default=4)

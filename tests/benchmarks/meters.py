@@ -73,7 +73,7 @@ class Program(contextlib.AbstractContextManager):
             self.lines.append((time.monotonic() - self.start, line))
 
     def pids(self):
-        for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        for pid in [int(it.name) for it in pathlib.Path("/proc").iterdir() if it.name.isdigit()]:
             with contextlib.suppress(ProcessLookupError):
                 if os.getsid(pid) == self.process.pid:
                     yield pid
@@ -201,7 +201,8 @@ class ThinLink(Proxy):
 def kafka_requests(broker):
     """Yields a function that returns the requests that a Java program's broker has answered so far, by kind."""
     pid = str(broker.process.pid)
-    command = [os.readlink(f"/proc/{pid}/exe"), pathlib.Path(__file__).with_name("KafkaRequests.java"), pid]
+    java = pathlib.Path(f"/proc/{pid}/exe").readlink()
+    command = [java, pathlib.Path(__file__).with_name("KafkaRequests.java"), pid]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as meter:
 
         def count():

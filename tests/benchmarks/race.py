@@ -39,22 +39,25 @@ def follow(options, limit):
     Reads the figures from the page, which includes the warm start.
     """
     with Trial() as trial:
-        page, run = trial.start(OURS, *f"{options} {RACE}".split()).wait_for(r"(http://[^/]+)\S*?(comparison-[\w-]+)").groups()
+        program = trial.start(OURS, *f"{options} {RACE}".split())
+        page, run = program.wait_for(r"(http://[^/]+)\S*?(comparison-[\w-]+)").groups()
         rounds = {}
         with urllib.request.urlopen(f"{page}/api/live?run={run}") as events:
             for news in (json.loads(line[5:]) for line in events if line.startswith(b"data:")):
-                rounds |= {it["round"]: it for it in news.get("details", {}).get(run, {}).get("rounds", []) if "seconds" in it}
+                reported = news.get("details", {}).get(run, {}).get("rounds", [])
+                rounds |= {it["round"]: it for it in reported if "seconds" in it}
                 scored = max((number for number, it in rounds.items() if "accuracy" in it), default=-math.inf)
                 curve = [it for number, it in sorted(rounds.items()) if number <= scored]
                 if cost(curve, TARGETS[-1]) < math.inf or sum(it["seconds"] for it in curve) > limit:
-                    return {"curve": curve, "warm_rounds": news["runs"][0].get("initialPruning", {}).get("localRound")}
+                    warm_rounds = news["runs"][0].get("initialPruning", {}).get("localRound")
+                    return {"curve": curve, "warm_rounds": warm_rounds}
     raise SystemExit(f"The run with {options} has ended too early.")
 
 
 def cost(curve, target, columns=("seconds",)):
     """The sum of some columns up to the first round with the target accuracy, or infinity."""
     totals = itertools.accumulate(sum(it[column] for column in columns) for it in curve)
-    return next((total for total, it in zip(totals, curve) if it.get("accuracy", 0) >= target), math.inf)
+    return next((total for total, it in zip(totals, curve, strict=True) if it.get("accuracy", 0) >= target), math.inf)
 
 
 def main(results):
@@ -75,13 +78,15 @@ def main(results):
     for name in CONTESTANTS:
         seconds = {}
         for settings in SETTINGS:  # a run stops as soon as it cannot win
-            seconds[settings] = cost(race(name, settings, SEEDS[0], min([LONGEST_SECONDS, *seconds.values()])), TARGETS[-1])
+            limit = min([LONGEST_SECONDS, *seconds.values()])
+            seconds[settings] = cost(race(name, settings, SEEDS[0], limit), TARGETS[-1])
         best = min(seconds, key=seconds.get)
         curves = [race(name, best, seed) for seed in SEEDS]
         for target in TARGETS:
             times = [cost(curve, target) for curve in curves]
             megabytes = statistics.median(cost(curve, target, ("bytesUp", "bytesDown")) for curve in curves) / 1e6
-            print(f"{name} {best} to {target}: {statistics.median(times):.0f} s ({min(times):.0f} to {max(times):.0f}), {megabytes:.1f} MB")
+            print(f"{name} {best} to {target}: {statistics.median(times):.0f} s"
+                  f" ({min(times):.0f} to {max(times):.0f}), {megabytes:.1f} MB")
 
 
 if __name__ == "__main__":

@@ -69,9 +69,10 @@ def main(results, data):
     figure, axis = plt.subplots(figsize=(7, 4), layout="constrained")
     for name, options in RUNS.items():
         run = cached(results / f"{name}.json", partial(measure_in_new_trial, pathlib.Path(data).resolve(), options))
-        megabytes, accuracies = zip(*run["curve"])
+        megabytes, accuracies = zip(*run["curve"], strict=True)
         axis.plot(megabytes, accuracies, marker="o", markersize=4, label=name)
-        print(f"{name}: {accuracies[-1]:.3f} for {megabytes[-1]:.0f} MB, a file of {run['file, MB']:.1f} MB", flush=True)
+        print(f"{name}: {accuracies[-1]:.3f} for {megabytes[-1]:.0f} MB, a file of {run['file, MB']:.1f} MB",
+              flush=True)
     axis.set(xlabel="MB that one partner has sent and received", ylabel="test accuracy", xlim=(0, None))
     axis.grid(color="0.92")
     axis.legend(loc="lower right", frameon=False)

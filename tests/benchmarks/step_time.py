@@ -54,7 +54,8 @@ def label(threads):
 def plot(results, file):
     colours = ("text.color", "axes.labelcolor", "axes.edgecolor", "xtick.color", "ytick.color")
     plt.rcParams.update({**dict.fromkeys(colours, GREY), "svg.fonttype": "none"})
-    figure, panels = plt.subplots(1, len(results), figsize=(3.2 * len(results), 3.2), squeeze=False, layout="constrained")
+    figure, panels = plt.subplots(
+        1, len(results), figsize=(3.2 * len(results), 3.2), squeeze=False, layout="constrained")
     for panel, (network, (ours, theirs)) in zip(panels[0], results.items(), strict=True):
         for threads, times in ours.items():
             panel.plot(list(times), list(times.values()), marker=".", label=label(threads))

@@ -37,7 +37,7 @@ def weights():
 
 @torch.no_grad()
 def load(arrays):
-    for parameter, array in zip(parameters, arrays):
+    for parameter, array in zip(parameters, arrays, strict=True):
         parameter.copy_(torch.from_numpy(array))
 
 

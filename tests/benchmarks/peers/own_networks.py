@@ -4,8 +4,8 @@
     own_networks.py --data data/mnist --out own
 
 writes MNIST as a table (own/table) and as time series (own/series), a perceptron and a one-dimensional convolutional
-network (own/mlp.onnx, own/cnn.onnx), and the shares of ten agents who each lack three classes (own/shares.json). Then it
-trains both networks centrally. Needs Python 3.9 and PyTorch 1.13 or newer. To train the same in Coppice:
+network (own/mlp.onnx, own/cnn.onnx), and the shares of ten agents who each lack three classes (own/shares.json). Then
+it trains both networks centrally. Needs Python 3.10 and PyTorch 1.13 or newer. To train the same in Coppice:
 
     settings="--partition file:own/shares.json --rounds 150 --local-steps 30 --learning-rate 0.05"
     settings="$settings --pruning prunefl --max-density 0.2 --set evaluation.patience=0"
@@ -43,7 +43,7 @@ def write(file, images, labels):
     file.parent.mkdir(parents=True, exist_ok=True)
     with file.open("w") as out:
         out.write(",".join(f"c{i}" for i in range(images.shape[-1])) + ",label\n")
-        for image, label in zip(images, labels.tolist()):
+        for image, label in zip(images, labels.tolist(), strict=True):
             for row in image.reshape(-1, images.shape[-1]).tolist():
                 out.write(",".join(map(str, row)) + f",digit {label}\n")
 

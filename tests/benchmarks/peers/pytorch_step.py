@@ -5,6 +5,7 @@ Layers and initial values are those of core/engine/.../nn/Networks.java.
 
 import argparse
 import os
+import pathlib
 import platform
 
 # torch.set_num_threads does not reach a BLAS with threads of its own; the libraries read these when they are loaded.
@@ -107,7 +108,7 @@ NETWORKS = {
 
 def cpu_name():
     try:
-        with open("/proc/cpuinfo", encoding="utf-8") as lines:
+        with pathlib.Path("/proc/cpuinfo").open(encoding="utf-8") as lines:
             for line in lines:
                 if line.startswith("model name"):
                     return line.split(":", 1)[1].strip()

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Training losses with the server optimisers of Flower, in NumPy: the figures that OptimiserTest compares with.
 
-Three partners with different classes train a logistic regression, each on all of its samples. The server does what Flower's
-FedAvg and FedAdam (eta=0.03, beta_1=0.9, beta_2=0.99, tau=0.001) do with the mean of their
+Three partners with different classes train a logistic regression, each on all of its samples. The server does what
+Flower's FedAvg and FedAdam (eta=0.03, beta_1=0.9, beta_2=0.99, tau=0.001) do with the mean of their
 models. Newer versions of Flower's FedAdam also correct the first rounds' bias, which Reddi et al. do not.
 """
 
