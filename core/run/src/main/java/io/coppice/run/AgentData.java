@@ -13,12 +13,14 @@ import java.util.function.UnaryOperator;
  * The data on one device. They never leave it.
  *
  * @param train samples to train on, at least 1
- * @param holdOut samples to evaluate on if the run asks the agents to. After {@link #preprocess}
- *     for a run that {@linkplain TrainingPlan#holdsOut holds out}, its validation rows; empty if
- *     they are too few
+ * @param holdOut samples to evaluate on, if the run asks the agents to evaluate. If the run
+ *     {@linkplain TrainingPlan#holdsOut holds out rows}, {@link #preprocess} puts the validation
+ *     rows here, or nothing if they are too few
  * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
- * @param privately chooses those of the fitted training samples that a private run may use
- * @param split empty in a trial, whose split needs neither a secret nor a memory
+ * @param privately filters the preprocessed training samples down to those that a private run may
+ *     use
+ * @param split the partner's own validation split. It is empty in a simulation, where the rows are
+ *     split with a fixed seed
  */
 public record AgentData(
     Dataset train,
@@ -28,10 +30,11 @@ public record AgentData(
     Optional<Split> split) {
 
   /**
-   * The rows of {@code train} that validate instead.
+   * Divides the rows of {@code train} into training rows and validation rows.
    *
-   * @param heldOut by {@link Dataset#position}
-   * @param privately chooses those of them, fitted, that a private run without noise may use
+   * @param heldOut the validation rows, indexed by {@link Dataset#position}
+   * @param privately filters the preprocessed validation rows down to those that a private run
+   *     without differential privacy may use
    */
   public record Split(BitSet heldOut, UnaryOperator<Dataset> privately) {
 
@@ -40,16 +43,19 @@ public record AgentData(
       return data.where(i -> heldOut.get(data.position(i)));
     }
 
-    /** The other rows. */
+    /** The rows of some data that are not held out. */
     public Dataset training(Dataset data) {
       return data.where(i -> !heldOut.get(data.position(i)));
     }
   }
 
-  /** The rule of 50 also holds for validation. */
+  /**
+   * The fewest held-out people that an agent may validate on, so that its error does not describe a
+   * few individuals. Training has the same minimum.
+   */
   public static final int MIN_VALIDATED = 50;
 
-  /** Data that do not change. */
+  /** Data without a filter for private runs, and without a stored validation split. */
   public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
     this(train, holdOut, initialPruning, UnaryOperator.identity(), Optional.empty());
   }
@@ -59,7 +65,7 @@ public record AgentData(
     return new AgentData(train, Optional.empty(), Optional.empty());
   }
 
-  /** Returns a copy with a further choice of what a private run may use. */
+  /** Returns a copy that applies a further filter after {@link #privately}. */
   public AgentData choosing(UnaryOperator<Dataset> further) {
     return new AgentData(
         train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)), split);
@@ -75,7 +81,10 @@ public record AgentData(
   }
 
   /**
-   * @param checkPeople gets their number, in a private run without differential privacy
+   * Preprocesses the data, and sets the validation rows aside.
+   *
+   * @param checkPeople is called with the number of people in the training data, and may throw to
+   *     refuse the run. Only private runs without differential privacy call it
    */
   AgentData preprocess(TrainingPlan run, IntConsumer checkPeople) {
     Dataset fitted = run.preprocessToTrain(train);
@@ -100,12 +109,15 @@ public record AgentData(
         Optional.of(rows.privately().apply(rows.validation(fitted)))
             .filter(AgentData::mayValidate)
             .map(heldOut -> RareValueSuppression.protectHeldOut(heldOut, training))
-            // One class alone would reward a model that always answers it.
+            // A validation set of one class would reward a model that always predicts that class.
             .filter(
                 heldOut -> heldOut.classNames().size() > 1 || training.classNames().size() == 1));
   }
 
-  /** Whether fitted held-out rows have enough people for a public sum without noise. */
+  /**
+   * Whether preprocessed held-out rows cover enough people to publish a sum of their errors without
+   * differential privacy.
+   */
   public static boolean mayValidate(Dataset heldOut) {
     return heldOut.size() >= MIN_VALIDATED && RareValueSuppression.people(heldOut) >= MIN_VALIDATED;
   }

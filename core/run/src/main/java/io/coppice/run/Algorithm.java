@@ -19,8 +19,9 @@ import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 
 /**
- * What a run computes: agents send vectors, the log adds them, and every reader applies the sum to
- * a flat state. docs/algorithms.md shows how to write one.
+ * Defines what a run computes. In each round, agents send vectors, and the aggregator adds them.
+ * Every reader of the log then applies the sum to the run's <em>state</em>, a flat array such as a
+ * network's parameters. docs/algorithms.md shows how to write an algorithm.
  *
  * <p>Implementations are registered for {@link ServiceLoader}. All runs and threads share one
  * instance. The audit repeats {@link #layout}, {@link #check}, {@link #lastLengths}, {@link
@@ -28,26 +29,32 @@ import java.util.stream.Collectors;
  */
 public interface Algorithm {
 
-  /** Its name in a definition. */
+  /** The value of the setting {@code algorithm} that selects this algorithm. */
   String name();
 
-  /** What its sums show. There is no default, so that no algorithm misses a protection. */
+  /**
+   * What the published sums reveal about the data. This method has no default, so that a new
+   * algorithm cannot miss a protection by accident.
+   */
   Disclosure disclosure();
 
-  /** Defaults that replace the usual ones. */
+  /** Default values of settings that replace the general ones in runs of this algorithm. */
   default List<Choice<?>> defaults() {
     return List.of();
   }
 
   /**
    * Defaults that depend on earlier settings, each as {@code SETTING.otherwise(run -> ...)}. The
-   * run is complete only up to that setting.
+   * definition that the function gets is filled in only up to that setting.
    */
   default List<Setting<?>> dependentDefaults() {
     return List.of();
   }
 
-  /** The number of rounds, if the algorithm decides it. Only data and policy are defined yet. */
+  /**
+   * The number of rounds, if the algorithm decides it. When this is called, the definition has only
+   * its data settings and its pruning policy.
+   */
   default OptionalInt rounds(TrainingRun run) {
     return OptionalInt.empty();
   }
@@ -60,12 +67,18 @@ public interface Algorithm {
     return false;
   }
 
-  /** The mu squared of the training that a run with noise prepares; 0 if it prepares none. */
+  /**
+   * The privacy cost of the training run that this run prepares, as mu squared of Gaussian
+   * differential privacy. It is 0 if the run prepares no training with differential privacy.
+   */
   default double muSquaredOfTraining(TrainingPlan run) {
     return 0;
   }
 
-  /** Whether class weights shift the logits as theory says, so that offsets can undo them. */
+  /**
+   * Whether training with class weights adds each weight's logarithm to its class's logit, as
+   * theory predicts. Only then can constant offsets correct the predicted probabilities.
+   */
   default boolean followsClassWeights() {
     return true;
   }
@@ -80,28 +93,39 @@ public interface Algorithm {
   /** The state before the first round, in layout order, unless the run imports one. */
   float[] initialState(TrainingPlan run);
 
-  /** Finds what makes a definition invalid. All readers ignore such a run. */
+  /**
+   * Adds to {@code problems} whatever makes a definition invalid. All readers of the log ignore an
+   * invalid run.
+   */
   default void check(TrainingPlan run, Problems problems) {}
 
   /**
-   * Finds what could show single people in a private run without differential privacy. Partners
-   * refuse such a run. The audit does not, so these rules may become stricter.
+   * Adds to {@code problems} the settings that could expose individuals in a private run without
+   * differential privacy. Partners refuse such a run. The audit does not apply these rules, so
+   * later versions may make them stricter.
    */
   default void refuse(TrainingRun run, Problems problems) {}
 
   /**
-   * The length of the delta in each of the last rounds. Before them, it has the active parameters.
+   * The number of values in an update, for each of the run's last rounds. In all earlier rounds, an
+   * update has one value per active parameter.
    */
   default List<Integer> lastLengths(TrainingPlan run) {
     return List.of();
   }
 
-  /** How many validation sums end the upload of each round. */
+  /**
+   * How many values for validation an agent appends to its upload in each round. The upload is what
+   * an update holds besides the change of the weights.
+   */
   default int validationValues() {
     return 0;
   }
 
-  /** Whether the state after a round is worth an evaluation; -1 stands for the initial one. */
+  /**
+   * Whether the state after a round is a usable model, and so worth evaluating. Round -1 stands for
+   * the initial state.
+   */
   default boolean predictsAfter(TrainingPlan run, int round) {
     return trainsNetwork();
   }
@@ -110,34 +134,45 @@ public interface Algorithm {
   UpdateLimits limits(TrainingPlan run);
 
   /**
-   * An agent's data as {@link #client} may see them.
+   * Converts an agent's raw data to those that {@link #client} gets.
    *
-   * @param checkPeople gets their number, in a private run without differential privacy
-   * @throws DataFormatException if they do not fit the run
-   * @throws RefusedException if sums could show them
+   * @param checkPeople is called with the number of people in the training data, and may throw to
+   *     refuse the run. Only private runs without differential privacy call it
+   * @throws DataFormatException if the data do not fit the run
+   * @throws RefusedException if the run's sums could expose single samples
    */
   default AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {
     return data.preprocess(run, checkPeople);
   }
 
-  /** Starts what an agent computes from its prepared data. The caller closes it. */
+  /**
+   * Creates the agent's side of the algorithm, on data from {@link #prepare}. The caller closes it.
+   */
   ClientWork client(TrainingPlan run, String agentId, AgentData data, Device device);
 
-  /** Starts what a reader does with the aggregates. */
+  /**
+   * Creates the server's side of the algorithm, which every reader of the log uses to apply the
+   * aggregates.
+   */
   ServerStep server(TrainingPlan run);
 
-  /** Whether a run finds the preprocessing for the training run with an id. */
+  /**
+   * Whether {@code run} gathers the statistics that define the preprocessing of a training run.
+   *
+   * @param training the id of the training run
+   */
   default boolean precedes(TrainingPlan run, String training) {
     return false;
   }
 
-  /** What a user of a model must know about it, in sentences. */
+  /** Warnings for the users of a trained model, such as classes that it never predicts. */
   default List<Diagnostic> remarks(TrainingPlan run, TrainedModel model) {
     return List.of();
   }
 
   /**
-   * What lets a model answer "unknown", still without a limit; empty if it cannot.
+   * Builds the detector with which a model predicts "unknown" for unfamiliar inputs. Its threshold
+   * is not set yet. Empty if the algorithm offers no detector.
    *
    * @param sum the aggregate of the model's round
    */
@@ -146,7 +181,10 @@ public interface Algorithm {
     return Optional.empty();
   }
 
-  /** The result for people; empty if it is a network, which is exported instead. */
+  /**
+   * The run's result as text for the user; empty if the result is a network, which is exported
+   * instead.
+   */
   default Optional<String> outcome(TrainingPlan run, RunModel last) {
     return Optional.empty();
   }
@@ -168,12 +206,11 @@ public interface Algorithm {
     return find(hasDifferentialPrivacy ? "dpsgd" : "fedavg").orElseThrow();
   }
 
-  /** The algorithm with a name. */
   static Optional<Algorithm> find(String name) {
     return Optional.ofNullable(Registered.BY_NAME.get(name));
   }
 
-  /** All algorithms, by name. */
+  /** All registered algorithms, sorted by name. */
   static List<Algorithm> all() {
     return Registered.ALL;
   }

@@ -3,9 +3,9 @@ package io.coppice.run;
 import io.coppice.schemas.TrainingRun;
 
 /**
- * A value that follows from the data, the partners or the algorithm.
+ * A default value for a setting, chosen from the data, the partners or the algorithm.
  *
- * @param reason in a few words
+ * @param reason why the value was chosen, in a few words for the user
  */
 public record Choice<T>(Setting<T> setting, T value, String reason) {
 

@@ -7,13 +7,12 @@ import java.util.Optional;
 /**
  * What an agent has computed for a round.
  *
- * @param round the round
- * @param maskVersion the mask of the round
+ * @param maskVersion the version of the pruning mask that the round trained with
  * @param weight how much the update counts in the mean
  * @param trainLoss mean loss over the local steps
  * @param trainSeconds seconds of local training
- * @param values what the log combines, such as the differences of the active parameters, in layout
- *     order
+ * @param values the vector that the aggregator combines, such as the changes of the active
+ *     parameters, in layout order
  * @param upload the importance that the mask decision needs, one value per parameter in layout
  *     order; empty if the round does not ask for it
  * @param proposedMask the result of initial pruning; empty in every other round
@@ -28,7 +27,10 @@ public record ClientUpdate(
     Optional<float[]> upload,
     Optional<Mask> proposedMask) {
 
-  /** An update of weight 1 with nothing but its values, for the round that starts from a model. */
+  /**
+   * An update of weight 1 for the round that starts from {@code model}. It has no loss, upload or
+   * proposed mask.
+   */
   public static ClientUpdate of(RunModel model, Values values, double seconds) {
     return new ClientUpdate(
         model.nextRound(),

@@ -8,22 +8,31 @@ import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.LoggerFactory;
 
-/** What one agent computes in one run. After a restart, a new instance continues in any round. */
+/**
+ * An algorithm's work on one agent in one run. After a restart, a new instance must be able to
+ * continue in any round.
+ */
 public interface ClientWork extends AutoCloseable {
 
   /**
-   * The update for the round that starts from a model.
+   * Computes the update for the round that starts from {@code model}.
    *
-   * @return empty if the agent is no longer asked
+   * @return empty if the round no longer wants this agent's update
    */
   Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException;
 
-  /** The largest weight that an update will claim. It is public. */
+  /**
+   * The largest {@link ClientUpdate#weight} that this agent's updates will have. It is published in
+   * the log.
+   */
   default long maxWeight() {
     return 1;
   }
 
-  /** How the prunable layers were computed in the last round, for the agent's metrics. */
+  /**
+   * Which kernel, dense or sparse, computed each prunable layer in the last round. The agent
+   * reports this in its metrics.
+   */
   default List<Network.LayerChoice> choices() {
     return List.of();
   }
@@ -36,22 +45,26 @@ public interface ClientWork extends AutoCloseable {
   @Override
   default void close() {}
 
-  /** What the agent offers during a round. */
+  /** The agent's services to the algorithm during one round: its deadline, and ways to report. */
   interface Turn {
 
     /** Seconds from the opening of the round to its deadline. */
     double deadline();
 
-    /** Whether work that has taken so many seconds may continue, and still be in time. */
+    /** Whether work that has taken so many seconds may continue, and still meet the deadline. */
     boolean allows(double seconds);
 
-    /** Whether the round still wants this update. It reads the log. */
+    /** Whether the round still wants this update. Each call reads the log. */
     boolean isAsked();
 
-    /** What a round costs on this device. */
+    /** Estimates how many seconds a round takes on this device. */
     CostModel cost();
 
-    /** Tells the owner what the device was too slow for, in half a sentence. */
+    /**
+     * Tells the device's owner that it was too slow for this round.
+     *
+     * @param what the consequence, as a clause such as "it trained 8 of 20 steps"
+     */
     void tooSlow(String what);
 
     /**
@@ -61,7 +74,7 @@ public interface ClientWork extends AutoCloseable {
      */
     boolean publishSpeed(double roundSeconds);
 
-    /** Publishes an event of {@code MetricEntry}. */
+    /** Writes a metric to the log. It must be one of the event types of {@code MetricEntry}. */
     void report(SpecificRecord metric);
   }
 }

@@ -4,7 +4,10 @@ import io.coppice.learning.training.LocalTrainer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** The processors that an agent shares with others. Work waits until one is free. */
+/**
+ * The processors that an agent shares with other agents and runs in its process. Each method blocks
+ * until a processor is free.
+ */
 public interface Device {
 
   /** Computes on one processor. */

@@ -14,7 +14,10 @@ import io.coppice.schemas.RoundEvaluated;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
-/** Converts evaluations between memory and log. */
+/**
+ * Converts evaluations to log records and back. A record's <em>answers</em> are the statistics of
+ * the model's predictions, such as the correct ones per class.
+ */
 public final class EvaluationRecords {
 
   /** The name under which the operator evaluates on its test data, and stops runs early. */
@@ -23,12 +26,13 @@ public final class EvaluationRecords {
   private EvaluationRecords() {}
 
   /**
-   * The record of an evaluation. In a private run it has no answers to agents' own data, because
-   * their change from one round to the next would betray single partners.
+   * Builds the log record of an evaluation. If agents evaluate on their own data in a private run,
+   * the record omits the detailed metrics. Their change between rounds would expose single
+   * partners.
    *
    * @param evaluator who evaluated
-   * @param density of the mask
-   * @param startNanos when the evaluation began
+   * @param density of the model's mask
+   * @param startNanos the {@link System#nanoTime} at which the evaluation began
    */
   public static RoundEvaluated toLog(
       TrainingPlan run,
@@ -50,7 +54,7 @@ public final class EvaluationRecords {
         .build();
   }
 
-  /** The field {@code answers} of a record. */
+  /** Converts metrics to the value of the record's field {@code answers}. */
   public static Object toLog(Metrics answers) {
     return switch (answers) {
       case ClassMetrics own ->
@@ -66,9 +70,9 @@ public final class EvaluationRecords {
   }
 
   /**
-   * The answers in a record; empty for an agent's own data in a private run.
+   * The detailed metrics in a record; empty if they were omitted for privacy.
    *
-   * @throws IllegalArgumentException if they are not possible
+   * @throws IllegalArgumentException if the figures contradict each other, or are out of range
    */
   public static Optional<Metrics> answers(RoundEvaluated evaluated) {
     return switch (evaluated.getAnswers()) {
@@ -93,7 +97,10 @@ public final class EvaluationRecords {
     };
   }
 
-  /** The accuracy, or R² if the run predicts a number; NaN if the answers are of another kind. */
+  /**
+   * The accuracy, or R² if the run predicts a number. It is NaN if the evaluator reported only a
+   * loss.
+   */
   public static double accuracy(RoundEvaluated evaluated) {
     return answers(evaluated)
         .filter(NumberMetrics.class::isInstance)
@@ -102,8 +109,8 @@ public final class EvaluationRecords {
   }
 
   /**
-   * Whether the answers in a record are possible in a run. Anybody may have written it. A network
-   * that Coppice cannot compute may have any outputs.
+   * Whether a record's metrics match the run's classes or target. Anybody may have written the
+   * record. A network that Coppice cannot compute may have any outputs.
    */
   private static boolean fits(TrainingPlan run, RoundEvaluated evaluated) {
     try {
@@ -118,7 +125,10 @@ public final class EvaluationRecords {
     }
   }
 
-  /** The evaluation on two test sets together, because every agent may evaluate on its own. */
+  /**
+   * Merges two evaluations of one model on different test sets, weighted by their samples. Agents
+   * that evaluate on their own data each report one.
+   */
   public static RoundEvaluated sum(RoundEvaluated one, RoundEvaluated other) {
     double samples = (double) one.getSamples() + other.getSamples();
     double share = other.getSamples() / samples;
@@ -146,7 +156,10 @@ public final class EvaluationRecords {
         : Optional.empty();
   }
 
-  /** Reads a metric, unless it is invalid, or is an evaluation whose answers do not fit the run. */
+  /**
+   * Decodes a metric record. Empty if it is invalid, or is an evaluation that does not match the
+   * run's classes or target.
+   */
   public static Optional<MetricEntry> metric(
       TrainingPlan run, RunRecords records, LogReader.Entry entry) {
     return records.metric(

@@ -18,26 +18,27 @@ import java.util.Collections;
 import java.util.Optional;
 
 /**
- * What a model needs of a device.
+ * The storage and computation that a model needs on a device.
  *
- * @param bytes of its ONNX file, with head, preprocessing and metadata
- * @param macs multiplications per answer, in a runtime that skips no zeros
+ * @param bytes the size of its ONNX file, including head, preprocessing and metadata
+ * @param macs multiplications per prediction, in a runtime that does not skip pruned weights
  */
 public record Footprint(long bytes, long macs) {
   /** Room for the run's id, Coppice's version, the density and a warning in the metadata. */
   static final int TEXT_BYTES = 400;
 
-  /** Room for the sentences on differential privacy. */
+  /** Room in the metadata for the sentences on differential privacy. */
   private static final int GUARANTEE_BYTES = 1200;
 
-  /** No double has more characters. */
+  /** The double with the longest decimal form, so that the metadata are not underestimated. */
   private static final double LONGEST_NUMBER = -Double.MIN_NORMAL;
 
   /**
-   * An upper bound for a network in a run with 8 bits per weight, whatever its weights are. It
-   * follows from the definition alone, so every reader of the log computes the same.
+   * An upper bound on the footprint of a network with 8 bits per weight, whatever values the
+   * weights have. It follows from the definition alone, so every reader of the log computes the
+   * same.
    *
-   * @param run needs only its data, loss, class weights and privacy
+   * @param run may be incomplete; only its data, loss, class weights and privacy are read
    */
   public static Footprint of(TrainingRun run, Architecture network) {
     int offsets = run.getTraining().getClassWeights() ? network.classes() : 0;
@@ -61,12 +62,12 @@ public record Footprint(long bytes, long macs) {
     return new Footprint(OnnxFile.size(blank, "") + texts, network.stack().multiplications());
   }
 
-  /** What a model needs in the precision that it has. */
+  /** The footprint of a model at its current precision. */
   public static Footprint of(TrainedModel model) {
     return new Footprint(OnnxFile.size(CompactModel.of(model), CoppiceVersion.read()), macs(model));
   }
 
-  /** What an exported file needs. */
+  /** The footprint of an exported ONNX file. */
   public static Footprint of(Path file) throws IOException {
     return new Footprint(Files.size(file), macs(OnnxFile.read(file)));
   }

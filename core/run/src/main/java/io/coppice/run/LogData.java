@@ -18,7 +18,7 @@ import io.coppice.schemas.TrainingRun;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
-/** Converts a {@link DataSpec} between a definition in the log and memory. */
+/** Converts the data settings of a run's definition to a {@link DataSpec}, and back. */
 public final class LogData {
 
   private LogData() {}
@@ -33,7 +33,10 @@ public final class LogData {
         : spec;
   }
 
-  /** Only the group data, while the network is not defined yet. Null has no columns. */
+  /**
+   * Reads the data settings alone, for a definition that has no network yet. Null gives a
+   * specification without columns.
+   */
   public static DataSpec read(DataDefinition data) {
     DataSpec none = DataSpec.numbered(0);
     return data == null ? none : read(data, none);
@@ -62,7 +65,7 @@ public final class LogData {
         Optional.ofNullable(data.getInterval()));
   }
 
-  /** A column of a definition. */
+  /** Converts a column of a definition to the feature that encodes it. */
   public static Feature read(DataColumn column) {
     return switch (column.getKind()) {
       case NUMBER ->
@@ -89,7 +92,7 @@ public final class LogData {
         r.getKnots(), r.getMeans(), r.getDeviation(), r.getMarksMissing(), r.getLinear());
   }
 
-  /** Writes it for a definition. */
+  /** Converts a specification to the data settings of a definition. */
   public static DataDefinition write(DataSpec spec) {
     ImageFormat images = spec.pictures().orElse(ImageFormat.DEFAULT);
     return DataDefinition.newBuilder()

@@ -4,10 +4,10 @@ package io.coppice.run;
 public interface Problems {
 
   /**
-   * Notes a {@link Problem} unless a condition holds.
+   * Records a {@link Problem} unless a condition holds.
    *
-   * @param setting the one to change
-   * @param sentence a format: what is wrong, and what would be right
+   * @param setting the setting that the user should change
+   * @param sentence a format string that says what is wrong, and what would be right
    */
   void expect(boolean holds, Setting<?> setting, String sentence, Object... arguments);
 }

@@ -9,14 +9,14 @@ import io.coppice.schemas.ShardKind;
 import java.util.Optional;
 
 /**
- * Finds updates that are too large or too small for the whole numbers of a private run. The
- * warnings depend on the partner's data, so they must never be published.
+ * Warns about updates that are too large or too small for the fixed-point numbers of secure
+ * aggregation. The warnings depend on the partner's data, so they must never be published.
  */
 public final class RoundingCheck {
   private final TrainingPlan run;
 
-  // Sums over the rounds so far, so that the tiny steps of a warm-up or of a schedule's end do not
-  // count much.
+  // Squared norms, summed over all rounds so far. So a few rounds with tiny updates, as in a
+  // learning rate's warm-up or final decay, cause no warning.
   private double updateSquares;
   private double errorSquares;
   private int rounds;
@@ -27,7 +27,8 @@ public final class RoundingCheck {
   }
 
   /**
-   * Warns if changes exceed the range, and names the tensor that exceeds it most.
+   * Warns if changes exceed the fixed-point range and will be clipped. Names the tensor with the
+   * largest such change.
    *
    * @param delta the changes of the mask's active parameters, in layout order
    */
@@ -70,8 +71,8 @@ public final class RoundingCheck {
   }
 
   /**
-   * Takes the next update. Warns once if the expected rounding errors are longer than the updates,
-   * even after the errors of all agents are averaged.
+   * Records the next update, and warns once if rounding drowns the updates. That is the case if the
+   * expected rounding error, averaged over all agents, has a larger norm than the updates.
    *
    * @param delta the changes of the mask's active parameters, in layout order
    */
@@ -86,7 +87,7 @@ public final class RoundingCheck {
           double units = delta[i] * perUnit;
           double fraction = units - Math.floor(units);
           squares += units * units;
-          variance += fraction * (1 - fraction); // of stochastic rounding
+          variance += fraction * (1 - fraction); // the variance of stochastic rounding
         }
       }
     }

@@ -6,9 +6,11 @@ import io.coppice.schemas.MaskPublished;
 /**
  * The model after a round, under the mask that applies to the next round.
  *
- * @param round one before the run's first round for the initial model
- * @param published the mask as it is in the log
- * @param parameters all parameters in layout order; pruned ones have any value. Do not change them
+ * @param round the round that produced the model. The initial model has the run's first round minus
+ *     1
+ * @param published the mask's record in the log
+ * @param parameters all parameters in layout order; pruned ones may have any value. Do not change
+ *     them
  */
 public record RunModel(int round, MaskPublished published, Mask mask, float[] parameters) {
 

@@ -11,25 +11,31 @@ import java.util.Optional;
 public interface ServerStep {
 
   /**
-   * The state after a round, as a new array.
+   * Returns the state after a round, as a new array.
    *
-   * @param aggregate may be overwritten
-   * @param before must not be changed
+   * @param aggregate the round's combined updates; this method may overwrite it
+   * @param before the state before the round; it must not be changed
    */
   float[] apply(int round, Values aggregate, Mask mask, float[] before);
 
-  /** The change that a mask decision sees, for the mean of a round's updates. */
+  /**
+   * Converts the mean of a round's updates to the change of the weights that the pruning policy is
+   * shown.
+   */
   default float[] change(float[] mean) {
     return mean;
   }
 
-  /** Takes the place of {@link #apply} in a round that changes nothing. */
+  /** Is called instead of {@link #apply} for a round that leaves the state unchanged. */
   default void skip() {}
 
-  /** From now on, another mask applies. */
+  /** Announces the pruning mask of the following rounds. */
   default void use(Mask mask) {}
 
-  /** The state, followed by all that this step remembers under a mask. */
+  /**
+   * Returns the content of a checkpoint: the state, followed by this step's own memory, such as
+   * momentum. That memory must be the one that applies under {@code mask}.
+   */
   default float[] checkpoint(float[] state, Mask mask) {
     return state;
   }
@@ -38,8 +44,8 @@ public interface ServerStep {
   default void restore(float[] checkpoint, Mask mask) {}
 
   /**
-   * What the noisy validation sums have shown up to the round just applied; empty if there were
-   * none.
+   * The validation score that the noisy sums give up to the round just applied. Empty if no round
+   * has validated yet.
    */
   default Optional<RoundValidated> validation(int round) {
     return Optional.empty();

@@ -14,10 +14,11 @@ import org.apache.avro.generic.IndexedRecord;
  * @param key name in files and options, such as {@code training.batch}
  * @param field path in {@link TrainingRun}, such as {@code training.batchSize}
  * @param type the allowed values
- * @param byDefault the default for people, in words
- * @param fallback the default, which may depend on earlier settings; null leaves the field unset
- * @param about one sentence about its meaning
- * @param isAlwaysShown whether descriptions of a run show it even with its default value
+ * @param byDefault describes the default in words, for the docs
+ * @param fallback computes the default, which may depend on earlier settings; null leaves the field
+ *     unset
+ * @param about one sentence about the setting's meaning
+ * @param isAlwaysShown whether descriptions of a run show the setting even at its default value
  */
 public record Setting<T>(
     String key,
@@ -28,7 +29,7 @@ public record Setting<T>(
     String about,
     boolean isAlwaysShown) {
 
-  /** A setting with a fixed default, whose field has the same name. */
+  /** A setting with a fixed default. Its field's name is the key in camel case. */
   public static <T> Setting<T> of(String key, SettingType<T> type, T byDefault, String about) {
     return optional(key, type, type.writer().apply(byDefault), about).otherwise(_ -> byDefault);
   }
@@ -45,12 +46,14 @@ public record Setting<T>(
         .replaceAll(m -> m.group(1).toUpperCase(Locale.ROOT));
   }
 
-  /** Sets another field name. */
+  /** Returns a copy that is stored under another path in {@link TrainingRun}. */
   public Setting<T> in(String otherField) {
     return new Setting<>(key, otherField, type, byDefault, fallback, about, isAlwaysShown);
   }
 
-  /** Sets a default that depends on earlier settings; null leaves the field unset. */
+  /**
+   * Returns a copy whose default depends on earlier settings. A null result leaves the field unset.
+   */
   public Setting<T> otherwise(Function<TrainingRun, T> dependent) {
     return new Setting<>(key, field, type, byDefault, dependent, about, isAlwaysShown);
   }
@@ -64,7 +67,7 @@ public record Setting<T>(
     return parent(run).map(parent -> parent.get(parent.getSchema().getField(name()).pos()));
   }
 
-  /** The value in a definition as text; empty if unset, or without content. */
+  /** The value in a definition as text; empty if it is unset, an empty list or an empty string. */
   public Optional<String> text(TrainingRun run) {
     return value(run)
         .filter(value -> !value.equals(List.of()) && !value.equals(""))
@@ -74,7 +77,8 @@ public record Setting<T>(
   /**
    * Sets the value in a definition.
    *
-   * @return false if the definition lacks the group of this setting
+   * @return false if the definition lacks this setting's group, such as {@code privacy} in an open
+   *     run
    */
   public boolean set(TrainingRun run, Object value) {
     Optional<IndexedRecord> parent = parent(run);
@@ -96,7 +100,7 @@ public record Setting<T>(
         .findFirst();
   }
 
-  /** Whether the key is a group's name, such as {@code training}, or lies inside that group. */
+  /** Whether this setting belongs to a group, such as {@code training}, or is that group itself. */
   public boolean isIn(String group) {
     return key.equals(group) || key.startsWith(group + ".");
   }

@@ -18,12 +18,13 @@ import java.util.regex.Pattern;
 /**
  * The allowed values of a setting.
  *
- * @param words the allowed values, as in "it must be ..."
+ * @param words describes the allowed values, completing the sentence "it must be ..."
  * @param parser reads what a user wrote. Returns null if that is wrong, or throws an
  *     IllegalArgumentException if the message needs more than {@code words}
  * @param writer the inverse of {@code parser}
- * @param allowsNone whether the word none unsets the setting, even if an earlier run had it
- * @param file matches a text that names a file; its group is the path
+ * @param allowsNone whether the word {@code none} unsets the setting, even if it was inherited from
+ *     an earlier run
+ * @param file matches values that name a file; its first group is the path
  */
 public record SettingType<T>(
     String words,
@@ -37,8 +38,8 @@ public record SettingType<T>(
    * How a definition stores a value. Most are stored as they are, but a path becomes a network, for
    * example.
    *
-   * @param resolver gives the content of the field, and may read earlier settings. Fails like the
-   *     parser; an empty Optional unsets the field
+   * @param resolver converts the value to the field's content, and may read earlier settings. It
+   *     reports errors as the parser does; an empty Optional unsets the field
    * @param allows whether a field's content is allowed
    * @param writer describes a field's content
    */
@@ -77,18 +78,21 @@ public record SettingType<T>(
         NO_FILE);
   }
 
-  /** Like the other method, and allows every value that the parser returns. */
+  /**
+   * Values that a definition stores as they are. Every value that the parser returns is allowed.
+   */
   public static <T> SettingType<T> of(
       String words, Function<String, T> parser, Function<T, String> writer) {
     return of(words, parser, _ -> true, writer);
   }
 
-  /** Any text. */
   public static SettingType<String> text(String words) {
     return of(words, text -> text, text -> text);
   }
 
-  /** A copy whose values become something else in a definition; see {@link Field}. */
+  /**
+   * Returns a copy whose values are converted before a definition stores them; see {@link Field}.
+   */
   public SettingType<T> storedAs(
       BiFunction<T, TrainingRun, ?> resolver, Function<Object, String> description) {
     return new SettingType<>(
@@ -96,8 +100,8 @@ public record SettingType<T>(
   }
 
   /**
-   * A copy whose values must suit earlier settings. The test may throw an IllegalArgumentException
-   * that says why.
+   * Returns a copy whose values must be compatible with earlier settings. The test may throw an
+   * IllegalArgumentException that says why a value is not.
    */
   public SettingType<T> suiting(BiPredicate<T, TrainingRun> test) {
     Field<T> checked =
@@ -116,7 +120,7 @@ public record SettingType<T>(
     return new SettingType<>(words, parser, writer, field, allowsNone, Pattern.compile(regex));
   }
 
-  /** The value; if it names a file, with a path that starts in the directory. */
+  /** Resolves a file name in a value against a directory. Other values are returned unchanged. */
   public String located(String text, Path directory) {
     Matcher named = file.matcher(text);
     return named.matches()
@@ -153,7 +157,7 @@ public record SettingType<T>(
                 .orElseGet(() -> word(value)));
   }
 
-  /** An enum constant, written as {@code last-value}. */
+  /** One of some enum constants. Users write {@code LAST_ROUND} as {@code last-round}. */
   @SafeVarargs
   public static <E extends Enum<E>> SettingType<E> choice(E... constants) {
     Map<String, E> values = new TreeMap<>();
@@ -170,7 +174,8 @@ public record SettingType<T>(
   /**
    * A positive amount with a decimal prefix, such as {@code 1.5M}.
    *
-   * @param unit must follow the prefix, so that a size without a unit is not taken for bytes
+   * @param unit the required suffix, such as {@code B}, so that a bare number is not mistaken for
+   *     bytes
    */
   public static SettingType<Long> amount(String words, String unit) {
     Pattern amount = Pattern.compile("(?i)(\\d{1,15}(?:\\.\\d{1,9})?) ?([kMG]?)" + unit);

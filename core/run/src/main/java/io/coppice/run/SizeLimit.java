@@ -11,10 +11,10 @@ import java.math.RoundingMode;
 import java.util.Objects;
 
 /**
- * What a device holds. The result of a run must fit it.
+ * The largest model that a device allows. The result of a run must fit this limit.
  *
- * @param maxBytes of the packed ONNX file; {@link #UNLIMITED} if any size fits
- * @param maxMacs multiplications per answer; {@link #UNLIMITED} if any number fits
+ * @param maxBytes the size of the exported ONNX file; {@link #UNLIMITED} if any size fits
+ * @param maxMacs multiplications per prediction; {@link #UNLIMITED} if any number fits
  */
 public record SizeLimit(long maxBytes, long maxMacs) {
   public static final long UNLIMITED = Long.MAX_VALUE;
@@ -27,8 +27,8 @@ public record SizeLimit(long maxBytes, long maxMacs) {
   }
 
   /**
-   * The size limit in the terms of a network. Decisions count only the bytes of parameters, so that
-   * a change of the export cannot break the audit of an older run.
+   * The size limit that pruning decisions use. It counts only the bytes of parameters, not of the
+   * file, so that a change of the export format cannot break the audit of an older run.
    */
   public static NetworkSize ofNetwork(TrainingRun run) {
     return new NetworkSize(
@@ -45,21 +45,22 @@ public record SizeLimit(long maxBytes, long maxMacs) {
     return model.bytes() <= maxBytes && model.macs() <= maxMacs;
   }
 
-  /** Whether a model fits in the precision that it has. */
+  /** Whether a model fits at its current precision. */
   public boolean holds(TrainedModel model) {
     return !isSet() || holds(Footprint.of(model));
   }
 
   /**
-   * Returns a model as its default file holds it: with as many bits as its kind needs, or with 8 if
-   * more do not fit. A rounded model stays as it is.
+   * Quantises a model for its default export. It keeps the precision that its kind of network
+   * needs, or gets 8 bits if that exceeds the limit. A model that is quantised already is returned
+   * unchanged.
    */
   public TrainedModel rounded(TrainedModel model) {
     if (model.precision() != Precision.FLOAT32) {
       return model;
     }
     TrainedModel harmless = RoundedModel.of(model, RoundedModel.harmlessPrecision(model));
-    // A partner's adapted model has a longer text, and must fit, too.
+    // Leaves room for the longer metadata of a partner's personalised model, which must fit, too.
     return maxBytes == UNLIMITED
             || harmless.precision() == Precision.INT8
             || Footprint.of(harmless).bytes() + Footprint.TEXT_BYTES <= maxBytes
@@ -67,7 +68,10 @@ public record SizeLimit(long maxBytes, long maxMacs) {
         : RoundedModel.of(model, Precision.INT8);
   }
 
-  /** This size limit, raised to round figures where it does not hold a model. */
+  /**
+   * Returns a size limit that the model fits. Each exceeded figure is raised to the model's need,
+   * rounded up to three digits.
+   */
   public SizeLimit raisedTo(Footprint model) {
     return new SizeLimit(raised(maxBytes, model.bytes()), raised(maxMacs, model.macs()));
   }
@@ -77,7 +81,7 @@ public record SizeLimit(long maxBytes, long maxMacs) {
     return needed <= limit ? limit : new BigDecimal(needed, up).longValue();
   }
 
-  /** As users state it, such as {@code --max-size 50kB --max-macs 4M}. */
+  /** The limit as command-line options, such as {@code --max-size 50kB --max-macs 4M}. */
   public String options() {
     String size = maxBytes == UNLIMITED ? "" : "--max-size " + SettingType.amount(maxBytes) + "B";
     String macs = maxMacs == UNLIMITED ? "" : " --max-macs " + SettingType.amount(maxMacs);

@@ -3,22 +3,28 @@ package io.coppice.run;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** The vector of an update, or of an aggregate. Its type says how the log combines updates. */
+/**
+ * The vector of an update, or of an aggregate. Its type says whether the aggregator averages
+ * updates, or sums them exactly.
+ */
 @SuppressWarnings("ArrayRecordComponent") // handed over, never compared
 public sealed interface Values {
 
-  /** Number of values. */
   int size();
 
   /**
-   * @throws IllegalStateException if this is no {@link Mean}
+   * The values of a {@link Mean}, without a copy.
+   *
+   * @throws IllegalStateException if this is a {@link Sum}
    */
   default float[] floats() {
     throw new IllegalStateException("An exact sum has no floats.");
   }
 
   /**
-   * @throws IllegalStateException if this is no {@link Sum}
+   * The values of a {@link Sum}, without a copy.
+   *
+   * @throws IllegalStateException if this is a {@link Mean}
    */
   default long[] longs() {
     throw new IllegalStateException("A mean has no whole numbers.");
@@ -39,7 +45,9 @@ public sealed interface Values {
       return longs.length;
     }
 
-    /** Some of the values in the encoding {@code INT64}. */
+    /**
+     * Encodes {@code count} values, starting at index {@code from}, as little-endian {@code INT64}.
+     */
     public ByteBuffer encode(int from, int count) {
       ByteBuffer bytes = ByteBuffer.allocate(count * Long.BYTES);
       bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().put(longs, from, count);

@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.function.IntConsumer;
 
 /**
- * Trains a network. By default, an update is a change of its active parameters, and the server's
- * optimiser follows their mean.
+ * The base of algorithms that train a network. By default, an update is the change of the active
+ * parameters, and the server optimiser turns the mean update into a step.
  */
 public abstract class NetworkAlgorithm implements Algorithm {
 
@@ -55,7 +55,10 @@ public abstract class NetworkAlgorithm implements Algorithm {
         name());
   }
 
-  /** Noise protects against any scaling, and would not hide a refusal. */
+  /**
+   * Also refuses badly scaled data in a private run without differential privacy. With it, any
+   * scaling is safe, and a refusal would itself reveal something about the data.
+   */
   @Override
   public AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {
     AgentData fitted = Algorithm.super.prepare(run, data, checkPeople);

@@ -26,24 +26,32 @@ final class Optimiser implements ServerStep {
   private final ServerOptimiser rule;
   private final double rate;
 
-  /** Whether Adam's first moment forgets faster. The tiny network then needs half the rounds. */
+  /**
+   * Whether Adam uses a beta1 of 0.7 instead of 0.9. That halves the rounds that the network {@code
+   * tiny} needs.
+   */
   private final boolean isNimble;
 
   /** In layout order, one vector for each moment. */
   private final float[][] moments;
 
-  /** The moments again; null without Adam. */
+  /** Adam's first and second moment, as aliases into {@link #moments}; null without Adam. */
   private final float[] first;
 
   private final float[] second;
 
-  /** Running statistics. They are means already, and take the mean of the updates. */
+  /**
+   * Marks batch normalisation's running statistics. They are not learned, so they bypass Adam and
+   * change by the plain mean of the updates.
+   */
   private final BitSet statistics = new BitSet();
 
   /** Indexes of the active parameters; null if all are active and learned. */
   private int[] active;
 
-  /** Whether the moments are still those before round 0, which checkpoints leave out. */
+  /**
+   * True until the first step. The moments are all zero until then, so checkpoints leave them out.
+   */
   private boolean isFresh = true;
 
   Optimiser(TrainingPlan run) {
@@ -68,7 +76,8 @@ final class Optimiser implements ServerStep {
     mask.scatterAdd(mean.floats(), after);
     for (ParameterTensor tensor : run.layout().tensors()) {
       if (tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE) {
-        // The variance of a dead channel approaches 0, and the slightest rounding could cross it.
+        // The variance of a dead channel approaches 0, and the slightest rounding could make it
+        // negative.
         for (int i = tensor.offset(); i < tensor.end(); i++) {
           after[i] = Math.max(after[i], Float.MIN_NORMAL);
         }
@@ -82,7 +91,10 @@ final class Optimiser implements ServerStep {
     isFresh = false;
   }
 
-  /** The step, unless that depends on earlier rounds. */
+  /**
+   * Returns the plain optimiser's step. With Adam it returns the mean unchanged, because computing
+   * a step would advance the moments.
+   */
   @Override
   public float[] change(float[] mean) {
     float[] change = mean.clone();
@@ -97,7 +109,7 @@ final class Optimiser implements ServerStep {
     return moments.length > 0;
   }
 
-  /** Takes the moments from a checkpoint: what follows the parameters. */
+  /** Restores the moments, which follow the parameters in a checkpoint. */
   @Override
   public void restore(float[] checkpoint, Mask mask) {
     int size = run.layout().size();
@@ -117,7 +129,9 @@ final class Optimiser implements ServerStep {
     }
   }
 
-  /** The content of a checkpoint: parameters, then the moments under a mask. */
+  /**
+   * The content of a checkpoint: the parameters, then each moment with zeros for pruned parameters.
+   */
   @Override
   public float[] checkpoint(float[] parameters, Mask mask) {
     if (isFresh) {
@@ -148,7 +162,7 @@ final class Optimiser implements ServerStep {
       int from = run.shards().from(shard);
       int to = from + run.shards().length(values.length, shard);
       if (isVoid(values, from, to)) {
-        Arrays.fill(values, from, to, 0f); // not -0
+        Arrays.fill(values, from, to, 0f); // replaces -0, so that all readers get the same bits
       } else {
         step(values, from, to);
       }
@@ -176,7 +190,10 @@ final class Optimiser implements ServerStep {
     return (float) (rate * m / (Math.sqrt(v) + 0.001));
   }
 
-  /** A sum that could not be unblinded is all zeros, and says nothing about the next step. */
+  /**
+   * Whether a shard is all zeros, as it is if secure aggregation could not unblind its sum. Adam
+   * must not take that for a real gradient.
+   */
   private static boolean isVoid(float[] mean, int from, int to) {
     for (int i = from; i < to; i++) {
       if (mean[i] != 0) {

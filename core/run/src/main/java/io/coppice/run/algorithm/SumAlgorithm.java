@@ -35,37 +35,54 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * Adds vectors of whole numbers over all agents, exactly. The state keeps the total of each round,
- * and later rounds may depend on earlier totals.
+ * The base of algorithms that add integer vectors exactly over all agents, such as counts. The
+ * state keeps the total of each round, and later rounds may depend on earlier totals.
  */
 public abstract class SumAlgorithm implements Algorithm {
 
-  /** The largest size of an agent's value. The sum of 4,096 agents still has 62 bits. */
+  /**
+   * The largest absolute value that an agent may send. The sum of 4,096 agents then fits into 62
+   * bits.
+   */
   public static final long LARGEST_VALUE = 1L << 50;
 
-  /** A float holds 22 bits exactly, so the state has three for each value. */
+  /**
+   * The state is an array of floats, so each 64-bit total is split into three parts of 22 bits. A
+   * float holds such a part exactly.
+   */
   private static final int PART_BITS = 22;
 
   private static final int PARTS = 3;
 
-  /** Larger noise would be drawn too coarsely to hide the lowest bits of a sum. */
+  /**
+   * A larger sensitivity would need noise that is drawn too coarsely to hide the lowest bits of a
+   * sum.
+   */
   private static final double LARGEST_SENSITIVITY = 0x1p24;
 
-  /** More than all rounding errors of a norm. */
+  /** Clips slightly below the limit, so that rounding cannot exceed it. */
   private static final double MARGIN = 1 - 1e-6;
 
-  /** The number of values in each round, at least 1. Old logs verify only if it never changes. */
+  /**
+   * The number of values in an update, for each round; each is at least 1. The result for a
+   * definition must never change, or old logs would no longer verify.
+   */
   public abstract List<Integer> lengths(TrainingRun run);
 
   /**
-   * What some samples add to a round's total. No value may exceed {@link #LARGEST_VALUE} in size.
+   * Computes what some samples add to a round's total. No absolute value may exceed {@link
+   * #LARGEST_VALUE}.
    *
-   * @param data those of an agent; with differential privacy, those of one privacy unit
+   * @param data all samples of an agent; with differential privacy, those of one privacy unit, such
+   *     as a person
    * @param earlier the totals of all earlier rounds
    */
   public abstract long[] sum(TrainingPlan run, Dataset data, List<long[]> earlier);
 
-  /** The {@link #sum} of a privacy unit. Override it to do only once what all units share. */
+  /**
+   * Returns the function that computes the {@link #sum} of one privacy unit. Override it to do
+   * setup once per round, instead of once per unit.
+   */
   protected Function<Dataset, long[]> sumOfUnit(TrainingPlan run, List<long[]> earlier) {
     return unit -> sum(run, unit, earlier);
   }
@@ -75,12 +92,12 @@ public abstract class SumAlgorithm implements Algorithm {
     return data.records();
   }
 
-  /** The result for people, from the totals of all rounds. */
+  /** Describes the result for the user, from the totals of all rounds. */
   public abstract String describe(TrainingPlan run, List<long[]> totals);
 
   /**
-   * With differential privacy, the {@link #sum} of each privacy unit is clipped to this norm, at
-   * most 2^24. By default there is none, and {@code privacy.epsilon} is refused.
+   * The norm to which each privacy unit's {@link #sum} is clipped under differential privacy, at
+   * most 2^24. The default is infinite, so that runs with {@code privacy.epsilon} are refused.
    */
   protected double sensitivity(TrainingRun run) {
     return Double.POSITIVE_INFINITY;
@@ -168,7 +185,7 @@ public abstract class SumAlgorithm implements Algorithm {
     return run.layout().tensors().get(round).size() / PARTS;
   }
 
-  /** A large partner has large sums, so none is an outlier. */
+  /** No update is rejected as an outlier, because a partner with many samples has large sums. */
   @Override
   public final UpdateLimits limits(TrainingPlan run) {
     double sensitivity = sensitivity(run.definition());
@@ -207,7 +224,7 @@ public abstract class SumAlgorithm implements Algorithm {
       double norm = norm(own);
       double scale = data.isWithheld(samples[0]) ? 0 : norm > most ? most / norm : 1;
       for (int i = 0; i < sum.length; i++) {
-        sum[i] += (long) (own[i] * scale); // towards 0, so the vector never grows
+        sum[i] += (long) (own[i] * scale); // truncates towards 0, so the norm never grows
       }
     }
     return sum;
@@ -240,9 +257,9 @@ public abstract class SumAlgorithm implements Algorithm {
   }
 
   /**
-   * The totals of the rounds that a state contains.
+   * Decodes the totals of all finished rounds from a state.
    *
-   * @throws RefusedException if one is out of range, because somebody has sent garbage
+   * @throws RefusedException if a total is out of range, because somebody has sent garbage
    */
   public static List<long[]> totals(TrainingPlan run, RunModel state) {
     List<long[]> totals = new ArrayList<>();

@@ -1,5 +1,5 @@
 /**
- * What algorithms are built from: one base for those that train a network, and one for exact sums.
- * Each algorithm has its own package below this one, and no service names it.
+ * Base classes for algorithms: one for those that train a network, and one for exact sums. Each
+ * algorithm has its own package below this one, and services never refer to it by name.
  */
 package io.coppice.run.algorithm;

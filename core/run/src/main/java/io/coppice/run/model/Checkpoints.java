@@ -30,8 +30,8 @@ public final class Checkpoints {
   /**
    * Cuts a model into shards.
    *
-   * @param round starts from this model
-   * @param values {@link ModelFold#checkpoint}
+   * @param round the round that starts from this model
+   * @param values the parameters and the optimiser's state, from {@link ModelFold#checkpoint}
    * @param aggregatePositions for every partition, the offset where the aggregates of this and
    *     later rounds begin
    */
@@ -68,7 +68,10 @@ public final class Checkpoints {
     return newest(log, run, Topic.CHECKPOINTS);
   }
 
-  /** The newest complete checkpoint in one of the topics that have any. */
+  /**
+   * The newest complete checkpoint in a topic, which is that of checkpoints or that of initial
+   * models.
+   */
   static Optional<Checkpoint> newest(EventLog log, TrainingPlan run, Topic topic) {
     Collector found = new Collector();
     try (LogReader reader = log.reader(run.id())) {
@@ -87,17 +90,18 @@ public final class Checkpoints {
   }
 
   /**
-   * A model to start from.
+   * A model from which a reader can start, instead of replaying all earlier rounds.
    *
-   * @param values {@link ModelFold#checkpoint}
+   * @param round the round that starts from this model
+   * @param values the parameters and the optimiser's state, from {@link ModelFold#checkpoint}
    */
   public record Checkpoint(
       int round, int maskVersion, float[] values, List<Long> aggregatePositions) {}
 
   /**
-   * Identifies a checkpoint within a run. Ordered by time.
+   * Identifies a checkpoint within a run. Older ones sort first.
    *
-   * @param round starts from this checkpoint
+   * @param round the round that starts from this checkpoint
    */
   public record Id(int round, int maskVersion) implements Comparable<Id> {
 
@@ -114,8 +118,8 @@ public final class Checkpoints {
   }
 
   /**
-   * Joins the newest checkpoint from shards in any order. Of older ones it keeps only digests, so
-   * the number of checkpoints hardly matters.
+   * Assembles the newest checkpoint from shards in any order. It keeps only the digests of older
+   * checkpoints, so that its memory hardly grows with their number.
    */
   public static final class Collector {
     private final IntPredicate maskKnown;
@@ -134,17 +138,17 @@ public final class Checkpoints {
     }
 
     /**
-     * @param maskKnown whether a mask version is known; only checkpoints with a known mask count.
-     *     Asked again until it says yes
+     * @param maskKnown whether the mask with a version has been read. Only checkpoints with a known
+     *     mask count, so this is asked again as further records arrive
      */
     Collector(IntPredicate maskKnown) {
       this.maskKnown = maskKnown;
     }
 
     /**
-     * Adds a shard. The first one in its place counts.
+     * Adds a shard. If several have the same checkpoint and index, the first one counts.
      *
-     * @return false if its place holds a different shard; the same shard may come again
+     * @return false if a different shard came first; a repetition of the same shard is accepted
      */
     public boolean add(CheckpointShard shard) {
       Id id = Id.of(shard);

@@ -28,12 +28,16 @@ import java.util.function.Function;
 
 /** The network and the initial weights of a run that continues from an earlier one. */
 /*
- *  All runs of a series have the network of the first one, and cut units stay in it under the mask.
- *  So nothing is converted, and a cost means the same in every run. Only new classes change it.
+ * All runs of a series keep the network of the first one; pruned neurons and channels stay in it,
+ * hidden by the mask. So no weights are converted, and a share of the network's cost means the same
+ * in every run. Only new classes change the network.
  */
 public final class ContinuedModel {
 
-  /** All other settings of model and data must stay: the weights were trained for them. */
+  /**
+   * The model and data settings that a continuing run may change. The others must stay, because the
+   * weights were trained for them.
+   */
   private static final Set<Setting<?>> FREE =
       Set.of(
           Settings.FILE,
@@ -46,7 +50,8 @@ public final class ContinuedModel {
   private ContinuedModel() {}
 
   /**
-   * The network for a definition.
+   * Describes the earlier run's network, and its new initial weights, for the continuing run's
+   * definition.
    *
    * @param parameters gives the initial weights for the network's layout
    * @throws IllegalArgumentException if the network cannot have so many classes
@@ -68,7 +73,10 @@ public final class ContinuedModel {
             .orElse(List.of()));
   }
 
-  /** Empty if Coppice has no layers for it. */
+  /**
+   * The earlier run's network, with further outputs if there are more classes. Empty if Coppice
+   * knows only its tensors, and not its layers.
+   */
   public static Optional<Architecture> network(TrainingPlan earlier, int classes) {
     if (classes <= earlier.definition().getArchitecture().getClasses()) {
       return Optional.of(earlier).filter(TrainingPlan::hasLayers).map(TrainingPlan::architecture);
@@ -118,7 +126,10 @@ public final class ContinuedModel {
         : parameters;
   }
 
-  /** Throws an IllegalArgumentException unless every output keeps its class. */
+  /**
+   * Throws an IllegalArgumentException unless the classes begin with those of the earlier run, so
+   * that every output keeps its meaning.
+   */
   public static void checkClasses(TrainingPlan earlier, List<String> classes) {
     List<String> known = earlier.dataSpec().classes();
     checkArgument(
@@ -127,7 +138,10 @@ public final class ContinuedModel {
         Figures.list(known, 10));
   }
 
-  /** Definitions may leave out numbered classes and the usual scaling. */
+  /**
+   * Fills in numbered classes and the default scaling. A definition may omit them, and would then
+   * seem to differ from one that states them.
+   */
   private static TrainingRun explicit(TrainingRun run) {
     TrainingRun copy = RecordCopies.of(run);
     copy.setData(LogData.write(LogData.read(run)));

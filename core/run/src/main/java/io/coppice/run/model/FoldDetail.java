@@ -1,18 +1,21 @@
 package io.coppice.run.model;
 
-/** What a fold keeps of each round for its listener. */
+/**
+ * How much a {@link ModelFold}, which rebuilds the model from the log, computes and passes to its
+ * listener in each round.
+ */
 public enum FoldDetail {
   /**
-   * Only which round and mask are complete in the log. The fold has no parameters, and calls no
-   * listener.
+   * Only tracks which round and mask are complete in the log. The fold holds no parameters, and
+   * calls no listener.
    */
   POSITION,
 
-  /** The model before and after the round. */
+  /** Computes the model before and after each round. */
   MODEL,
   /**
-   * Everything that a mask decision needs, for rounds with a decision. Also reads the topic {@code
-   * importance}.
+   * Also computes everything that a mask decision needs, for rounds with a decision. For that it
+   * reads the topic {@code importance}, too.
    */
   DECISIONS
 }

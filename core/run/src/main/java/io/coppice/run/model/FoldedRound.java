@@ -8,23 +8,25 @@ import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
 
 /**
- * A round that a {@link ModelFold} has just added. Vectors have one value per parameter, in layout
- * order. Do not change them.
+ * A round whose aggregate a {@link ModelFold} has just applied to the model. Vectors have one value
+ * per parameter, in layout order. Do not change them.
  *
- * @param closed the round's end in the ledger
- * @param mask the round's mask
+ * @param closed the ledger entry that closed the round
+ * @param mask the mask that the round trained with
  * @param before the model before the round; pruned parameters have their last value
- * @param after the model after the round, still without the next mask
+ * @param after the model after the round, before the next mask is applied
  * @param delta the mean of the updates, with 0 for pruned parameters; null without {@link
- *     FoldDetail#DECISIONS} or a decision. Times the server learning rate if the run has no other
- *     server optimiser. In a dropped round, the active parameters themselves
+ *     FoldDetail#DECISIONS} or a mask decision. With the plain server optimiser, it is multiplied
+ *     by the server's learning rate. A dropped round has no mean, so this holds the active
+ *     parameters themselves
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
  * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link
  *     FoldDetail#DECISIONS}
- * @param cost what the contributors have measured for the next mask; null if nothing, or without
- *     {@link FoldDetail#DECISIONS}
+ * @param cost the speeds that the contributors have measured, for the next mask decision; null if
+ *     there are none, or without {@link FoldDetail#DECISIONS}
  * @param deltas digest of the round's deltas, as agents sign it
- * @param sum the round's aggregate if the algorithm solves a head; otherwise null
+ * @param sum the round's aggregate if the algorithm {@linkplain io.coppice.run.Algorithm#solvesHead
+ *     solves a head}; otherwise null
  */
 @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
 public record FoldedRound(
@@ -43,7 +45,10 @@ public record FoldedRound(
     return closed.getRound();
   }
 
-  /** Whether the aggregate was far too long, and has changed nothing. */
+  /**
+   * Whether the round left the model unchanged, because the norm of its aggregate was implausibly
+   * large.
+   */
   @SuppressWarnings("ReferenceEquality") // every step makes a new array
   public boolean isSkipped() {
     return after == before;

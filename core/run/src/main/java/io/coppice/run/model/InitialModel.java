@@ -31,9 +31,9 @@ public final class InitialModel {
   }
 
   /**
-   * All parameters, in layout order.
+   * All parameters, in layout order, for an audit.
    *
-   * @throws IllegalStateException if the evidence lacks them
+   * @throws IllegalStateException if the audited records lack them
    */
   public static float[] of(EvidenceSource source, TrainingPlan run) {
     if (run.definition().getModel() == null) {
@@ -63,10 +63,10 @@ public final class InitialModel {
   }
 
   /**
-   * Records of initial weights.
+   * Cuts the initial weights into records for the log.
    *
-   * @param partitions of the topics by shard
-   * @throws IllegalStateException if they differ from the definition
+   * @param partitions the number of partitions of the topics that hold shards
+   * @throws IllegalStateException if the weights differ from the digests in the definition
    */
   public static List<CheckpointShard> toLog(TrainingPlan run, float[] parameters, int partitions) {
     check(run, parameters);

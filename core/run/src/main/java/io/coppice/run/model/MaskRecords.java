@@ -11,7 +11,10 @@ import java.nio.ByteBuffer;
 public final class MaskRecords {
   private MaskRecords() {}
 
-  /** The record of a mask. The caller adds any decision, and then the digest. */
+  /**
+   * Builds the record of a mask. Its digest is empty: the caller first adds the decision's details,
+   * if any, and then sets it.
+   */
   public static MaskPublished of(
       TrainingPlan run, int version, int effectiveRound, MaskOrigin origin, Mask mask) {
     return MaskPublished.newBuilder()

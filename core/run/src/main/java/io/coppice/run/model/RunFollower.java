@@ -25,9 +25,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Follows one run in the log and folds its model. It reads ledger and masks from the start of the
- * run, then the newest checkpoint and the aggregates after it. So late or restarted services catch
- * up quickly. Used by one thread.
+ * Follows one run in the log, and rebuilds its model by applying ("folding") each round's
+ * aggregate. It reads ledger and masks from the start of the run, then the newest checkpoint and
+ * the aggregates after it. So late or restarted services catch up quickly. Used by one thread.
  */
 public final class RunFollower implements AutoCloseable {
 
@@ -36,22 +36,22 @@ public final class RunFollower implements AutoCloseable {
     default void ledger(LedgerEvent event) {}
 
     /**
-     * These agents were silent until their round ended. They are not asked again until they send
+     * These agents sent nothing before their round ended. They are not asked again until they send
      * something.
      */
     default void silent(List<String> agents) {}
 
     /**
-     * The fold begins.
+     * The follower has found the checkpoint or initial model that it starts from.
      *
-     * @param firstRound the first round after the model that it begins with
-     * @param model digest of that model
+     * @param firstRound the first round after that model
+     * @param model the digest of that model
      */
     default void started(int firstRound, ByteBuffer model) {}
 
     default void maskPublished(MaskPublished published) {}
 
-    /** {@link #fold} has added a round. */
+    /** A round's aggregate has been applied to the model. */
     default void folded(FoldedRound round) {}
 
     /** An invalid record was skipped and logged. */
@@ -59,9 +59,9 @@ public final class RunFollower implements AutoCloseable {
   }
 
   public enum Start {
-    /** The newest checkpoint, which is fastest. */
+    /** Starts from the newest checkpoint, which is fastest. */
     NEWEST_CHECKPOINT,
-    /** The initial model, to see every round. */
+    /** Starts from the initial model, so that the listener sees every round. */
     INITIAL_MODEL
   }
 
@@ -80,15 +80,21 @@ public final class RunFollower implements AutoCloseable {
   private int newestCheckpointRound = Integer.MIN_VALUE;
   private long bytesRead;
 
-  /** Whether older checkpoints were left unread, in the hope that the last one is this run's. */
+  /**
+   * Whether the reader has jumped to the end of the checkpoint topic, in the hope that the last
+   * checkpoint is this run's.
+   */
   private boolean hasSkippedCheckpoints;
 
-  /** Whether a partition of checkpoints ends outside a transaction, so with a stranger's record. */
+  /**
+   * Whether a partition of the checkpoint topic ends with a record outside a transaction. Coppice
+   * writes checkpoints in transactions, so somebody else wrote that one.
+   */
   private boolean hasStrayCheckpoint;
 
   /**
-   * Follows from the newest checkpoint. A run that only sums is followed from its start, because
-   * its checkpoint is larger than all its aggregates.
+   * Follows from the newest checkpoint. A run that trains no network is followed from its start,
+   * because its checkpoint is larger than all its aggregates.
    */
   public RunFollower(EventLog log, TrainingPlan run, FoldDetail detail, Listener listener) {
     this(
@@ -105,7 +111,7 @@ public final class RunFollower implements AutoCloseable {
   }
 
   /**
-   * @param lastRound the fold ends after this round, and no more aggregates are read
+   * @param lastRound the last round to apply; no aggregates are read after it
    */
   RunFollower(
       EventLog log,
@@ -132,8 +138,9 @@ public final class RunFollower implements AutoCloseable {
     reader.followSince(List.of(ledger, Topic.MASKS), runPartition, since);
     if (start == Start.NEWEST_CHECKPOINT) {
       reader.followNewest(Topic.CHECKPOINTS, since);
-      // A relay lists keys without their values. Brokers cannot, so the offsets must be guessed.
-      // A service that decides reads them all, because its mistakes would stay in the log.
+      // Avoids downloading old checkpoints. A relay can list keys without their values; a broker
+      // cannot, so the newest checkpoint's offsets are guessed. A service that decides masks does
+      // not guess, because its mistakes would stay in the log.
       hasSkippedCheckpoints =
           !log.cluster().isRelayed()
               && detail != FoldDetail.DECISIONS
@@ -168,8 +175,8 @@ public final class RunFollower implements AutoCloseable {
   }
 
   /**
-   * For every partition of aggregates, the offset from which the rounds that are still to be folded
-   * begin.
+   * For every partition of the aggregates' topic, the offset at which the rounds begin that the
+   * model does not include yet.
    */
   public List<Long> aggregatePositions() {
     return aggregatePositions.stream().map(p -> p.from(fold.nextRound())).toList();
@@ -181,8 +188,8 @@ public final class RunFollower implements AutoCloseable {
   }
 
   /**
-   * Records that are still to be read in the followed partitions, also those of other runs, as of
-   * the last poll.
+   * The number of unread records in the followed partitions at the last poll, including those of
+   * other runs.
    */
   public long lag() {
     return reader.lag();
@@ -193,12 +200,12 @@ public final class RunFollower implements AutoCloseable {
     return reader.hasReachedEnd();
   }
 
-  /** Like {@link #hasReadHistory}, and there is a model. */
+  /** Whether the follower {@linkplain #hasReadHistory has read the history}, and has a model. */
   public boolean isCaughtUp() {
     return fold.hasModel() && hasReadHistory();
   }
 
-  /** Reads and folds new records. Waits if there are none. */
+  /** Reads new records, and applies them to the model. Waits if there are none. */
   public void poll(Duration atMost) {
     for (Entry entry : reader.poll(atMost)) {
       hasStrayCheckpoint |= entry.topic() == Topic.CHECKPOINTS && reader.isLast(entry);
@@ -224,7 +231,8 @@ public final class RunFollower implements AutoCloseable {
       return;
     }
     if (hasSkippedCheckpoints && (hasStrayCheckpoint || checkpoints.latestId().isEmpty())) {
-      // Somebody else has written since. Start over, because the first shard in its place counts.
+      // The guessed offsets may be wrong, because somebody else has written to the topic. So read
+      // all checkpoints after all: of two shards with the same index, the earlier one counts.
       hasSkippedCheckpoints = false;
       checkpoints = new Checkpoints.Collector(this::isMaskKnown);
       reader.followNewest(Topic.CHECKPOINTS, run.searchedSince());
@@ -283,7 +291,9 @@ public final class RunFollower implements AutoCloseable {
     return fold.mask(version) != null;
   }
 
-  /** Empty until the run's first mask is there. */
+  /**
+   * The checkpoint or initial model to start from; empty until the run's first mask has been read.
+   */
   private Optional<Checkpoints.Checkpoint> startPoint() {
     if (fold.newestMask() == null) {
       return Optional.empty();
@@ -294,8 +304,8 @@ public final class RunFollower implements AutoCloseable {
   }
 
   /**
-   * Starts from the initial model, which has no checkpoint if it follows from the seed. That also
-   * works if the log has lost its checkpoints, because the aggregates lead to the same model.
+   * The initial model in the form of a checkpoint. Starting from it also works if the log has lost
+   * its checkpoints, because the aggregates lead to the same model.
    */
   private Optional<Checkpoints.Checkpoint> initialModel() {
     List<Long> beginnings = Collections.nCopies(reader.partitions(Topic.AGGREGATES), 0L);
@@ -314,7 +324,7 @@ public final class RunFollower implements AutoCloseable {
     reader.followFrom(Topic.AGGREGATES, checkpoint.aggregatePositions(), since);
     if (detail == FoldDetail.DECISIONS) {
       reader.followSince(List.of(Topic.IMPORTANCE), since);
-      if (!run.isPrivate()) { // blinded submissions have neither losses nor masks
+      if (!run.isPrivate()) { // private submissions hold no losses or masks
         reader.followSince(List.of(Topic.SUBMISSIONS), runPartition, since);
       }
     }

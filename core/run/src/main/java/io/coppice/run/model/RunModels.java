@@ -29,7 +29,7 @@ public final class RunModels {
    * The model after a round. Starts from the newest checkpoint if that is old enough, else from the
    * initial model.
    *
-   * @param round one before the run's first for the initial model
+   * @param round for the initial model, the run's first round minus 1
    * @return the model after that round, or after the last complete round before it; empty if the
    *     run has no model yet
    */

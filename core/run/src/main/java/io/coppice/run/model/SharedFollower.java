@@ -17,16 +17,16 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Follows a run together with others in the same process. One of them reads the log for all, so
- * each record is read, checked and folded only once. What was read stays in memory until all have
- * polled it. Used by one thread.
+ * Follows a run together with other followers in the same process. One of them reads the log for
+ * all, so each record is read, checked and applied only once. What was read stays in memory until
+ * all have polled it. Each instance is used by one thread.
  */
 public final class SharedFollower implements AutoCloseable {
 
   /** The followers of a process. */
   public static final class Group {
 
-    /** By run id. */
+    /** The newest shared reading of each run, by run id. */
     private final Map<String, Reading> newest = new HashMap<>();
 
     /** Follows from the newest checkpoint. */
@@ -65,8 +65,8 @@ public final class SharedFollower implements AutoCloseable {
     private int followers;
 
     /**
-     * What a new follower starts with. Null once a round is open; then it has to read the log
-     * itself.
+     * The head of the list of news, at which a new follower starts. It becomes null when the first
+     * round opens, so that old news can be freed. A later follower then reads the log itself.
      */
     private volatile News first = new News();
 
@@ -78,7 +78,7 @@ public final class SharedFollower implements AutoCloseable {
     /** The failure that ended reading; null if there is none. */
     private Throwable failure;
 
-    /** Filled by the current poll. */
+    /** The news that the current poll is collecting. */
     private News coming = new News();
 
     private volatile long lag;
@@ -87,7 +87,10 @@ public final class SharedFollower implements AutoCloseable {
       follower = new RunFollower(log, run, FoldDetail.MODEL, this);
     }
 
-    /** Waits for news. If nobody is reading, the caller has to. */
+    /**
+     * Waits while another follower is reading. Returns true if there is no news and nobody is
+     * reading; the caller must then read the log.
+     */
     synchronized boolean mustBeReadBy(SharedFollower caller, Duration atMost)
         throws InterruptedException {
       if (busy && caller.last.next == null) {
@@ -113,7 +116,10 @@ public final class SharedFollower implements AutoCloseable {
       }
     }
 
-    /** A follower that has failed may have missed something, so everyone has to start over. */
+    /**
+     * Ends a read. After a failure, records may have been missed, so all followers have to start
+     * over.
+     */
     private synchronized void done(Throwable withFailure) {
       busy = false;
       failure = withFailure;
@@ -182,7 +188,7 @@ public final class SharedFollower implements AutoCloseable {
     this.last = first;
   }
 
-  /** Takes new records. Waits if there are none. */
+  /** Passes new records to the listener. Waits if there are none. */
   public void poll(Duration atMost) throws InterruptedException {
     if (reading.mustBeReadBy(this, atMost)) {
       reading.read(atMost);
@@ -193,17 +199,20 @@ public final class SharedFollower implements AutoCloseable {
     }
   }
 
-  /** The model after all taken records; empty if the run has none yet. */
+  /** The model as of this follower's last poll; empty if the run has none yet. */
   public Optional<RunModel> model() {
     return last.model;
   }
 
-  /** Whether there is a model, and all records from before the start were taken. */
+  /**
+   * Whether there is a model, and this follower has seen all records that the log held when reading
+   * began.
+   */
   public boolean isCaughtUp() {
     return last.caughtUp;
   }
 
-  /** Like {@link RunFollower#bytesRead}, for the taken records. */
+  /** Like {@link RunFollower#bytesRead}, as of this follower's last poll. */
   public long bytesRead() {
     return last.bytesRead;
   }

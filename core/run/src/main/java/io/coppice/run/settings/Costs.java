@@ -13,7 +13,10 @@ import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/** Reads and writes the setting {@code cost}: known figures, or figures that the agents measure. */
+/**
+ * Reads and writes the setting {@code cost}, which estimates the seconds that a weight adds to a
+ * round. Its figures come from the PruneFL paper, from a file, or from the agents' measurements.
+ */
 final class Costs {
 
   private static final String MEASURED = "measured";
@@ -51,7 +54,8 @@ final class Costs {
         return null;
       }
     }
-    // With measured costs, the paper's figures decide nothing. They only give estimates to compare.
+    // With measured costs, pruning ignores the paper's figures. They only serve for the estimated
+    // times in reports.
     String name = measured ? "paper" : text;
     int localSteps = run.getTraining().getLocalSteps();
     CostModel model;

@@ -157,12 +157,15 @@ public final class DataSettings {
     };
   }
 
-  /** The default in descriptions. */
+  /**
+   * The default value of each channel as text, so that descriptions of a run can tell whether it
+   * was changed.
+   */
   private static String everyChannel(TrainingRun run, double value) {
     return text(Collections.nCopies(run.getArchitecture().getInputShape().getFirst(), value));
   }
 
-  /** A definition may lack the whole group. */
+  /** The data settings, or empty ones if the definition has none. */
   private static DataDefinition data(TrainingRun run) {
     return run.getData() == null ? NONE : run.getData();
   }
@@ -172,7 +175,10 @@ public final class DataSettings {
     return data(run).getTargetMean() != null;
   }
 
-  /** Whether numbers become ramps. These are bounded, so training can take larger steps. */
+  /**
+   * Whether any numeric column has a piecewise-linear encoding ("ramps"). Such inputs are bounded,
+   * so training can take larger steps.
+   */
   static boolean haveRamps(TrainingRun run) {
     return data(run).getColumns().stream().anyMatch(column -> column.getRamps() != null);
   }
@@ -183,26 +189,35 @@ public final class DataSettings {
     return !shares.isEmpty() && Collections.max(shares) >= UNEVEN * Collections.min(shares);
   }
 
-  /** The model's input for columns or images; empty if the definition has none. */
+  /**
+   * The model's input shape (channels, height, width) for columns or images; empty if the
+   * definition describes neither.
+   */
   static Optional<List<Integer>> input(TrainingRun run) {
     List<Integer> size = data(run).getPictureSize();
     int channels = data(run).getPictureColours() == PictureColours.GREY ? 1 : 3;
     return size.isEmpty() ? rows(run) : Optional.of(List.of(channels, size.get(0), size.get(1)));
   }
 
-  /** The input for the columns of a table; empty if there are none. */
+  /** The model's input shape for the columns of a table; empty if there are none. */
   static Optional<List<Integer>> rows(TrainingRun run) {
     int inputs = data(run).getColumns().stream().map(LogData::read).mapToInt(Feature::inputs).sum();
     return inputs == 0 ? Optional.empty() : Optional.of(List.of(inputs, 1, 1));
   }
 
-  /** The model's outputs for classes or a number; empty if the definition does not name them. */
+  /**
+   * The number of outputs: one per class, or 1 for regression. Empty if the definition names no
+   * classes.
+   */
   static Optional<Integer> classes(TrainingRun run) {
     int classes = hasTarget(run) ? 1 : data(run).getClasses().size();
     return classes == 0 ? Optional.empty() : Optional.of(classes);
   }
 
-  /** Lets a definition say how its data are scaled, also if they are not. */
+  /**
+   * Gives unscaled arrays and images explicit means of 0 and deviations of 1, so that every
+   * definition states its scaling.
+   */
   public static void completeScaling(TrainingRun run) {
     DataDefinition data = run.getData();
     int channels = run.getArchitecture().getInputShape().getFirst();

@@ -31,8 +31,8 @@ import java.util.Optional;
 import org.apache.avro.Schema;
 
 /**
- * Checks whether this version can train by a definition. That takes the protocol's {@link
- * DefinitionRules}, and those of network, data and algorithm. Pruning policies check their own
+ * Checks whether this version of Coppice can run a definition. It applies the protocol's {@link
+ * DefinitionRules}, and the rules of network, data and algorithm. Pruning policies check their own
  * settings.
  */
 public final class DefinitionValidator {
@@ -40,7 +40,10 @@ public final class DefinitionValidator {
   private final TrainingRun run;
   private final List<Problem> problems = new ArrayList<>();
 
-  /** Adam moves each parameter by about this much per round. */
+  /**
+   * The largest server learning rate with Adam, which moves each parameter by about that rate per
+   * round.
+   */
   private static final double LARGEST_ADAM_RATE = 0.1;
 
   private DefinitionValidator(TrainingRun run) {
@@ -76,14 +79,16 @@ public final class DefinitionValidator {
   }
 
   /**
-   * The first problem of a definition from the log, or else a length or limit that it misstates.
+   * The first problem of a definition from the log. Besides {@link #problems}, this checks the
+   * lengths and limits that the definition states for updates.
    */
   public static Optional<String> fault(TrainingRun run) {
     return problems(run).stream().map(Problem::sentence).findFirst().or(() -> misstatement(run));
   }
 
   /**
-   * The aggregator trusts these figures, and a false sensitivity would promise too much privacy.
+   * Compares the stated lengths and limits of updates with those of the algorithm. The aggregator
+   * trusts the stated ones, and a false sensitivity would promise too much privacy.
    */
   private static Optional<String> misstatement(TrainingRun run) {
     UpdateRules stated = run.getUpdates();
@@ -120,8 +125,8 @@ public final class DefinitionValidator {
   }
 
   /**
-   * What could show single people, in a valid definition. The operator defines runs, so every agent
-   * and keeper checks this, too. The audit does not.
+   * The settings of a valid definition that could expose individuals. The operator defines runs and
+   * is not trusted, so every agent and keeper checks this, too. The audit does not.
    */
   public static List<Problem> refusals(TrainingRun run) {
     DefinitionValidator rules = new DefinitionValidator(run);
@@ -263,7 +268,7 @@ public final class DefinitionValidator {
     }
   }
 
-  /** A run that predicts a number has one output, and none of what needs classes. */
+  /** Checks a regression run: it must have one output, and no setting that needs classes. */
   private void target() {
     boolean hasTarget = DataSettings.hasTarget(run);
     DataDefinition data = run.getData();

@@ -15,30 +15,40 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Limits on the data of private runs without noise. They make attacks harder, but guarantee
- * nothing.
+ * Limits on the data of private runs without differential privacy. They make it harder to
+ * reconstruct samples from sums, but guarantee nothing.
  */
 public final class DisclosureLimits {
 
   /**
-   * Samples that an agent must have, and use in a round. From sums of single samples, every image
-   * could be recovered; from this many, none.
+   * The fewest samples that an agent must have, and use in a round. In our attacks, every image was
+   * recovered from sums of single samples, and none from sums of this many.
    */
   public static final int MIN_SAMPLES = 50;
 
-  /** Largest ratio of two class shares. Weights are its root, so a sample may count tenfold. */
+  /**
+   * The largest ratio of two classes' shares. Class weights go with the inverse square root of the
+   * share, so one sample can count at most ten times as much as another.
+   */
   public static final double MAX_UNEVEN = 100;
 
-  /** Partners differ, but the means of their data are rarely so far apart. */
+  /**
+   * How many standard deviations an input's mean may be from the run's mean. Partners' data differ,
+   * but rarely this much.
+   */
   private static final int FAR_DEVIATIONS = 6;
 
   /**
-   * Share of the inputs' squares that all samples have in common. At 0.4, a sum of 150 digits
-   * showed two of them, at 0.7 eight, at 0.95 twenty.
+   * The largest share of the inputs' mean square that their means may account for; centred inputs
+   * have 0. In our attacks on a sum of 150 digits, a share of 0.4 exposed two of them, 0.7 eight,
+   * and 0.95 twenty.
    */
   private static final double MAX_COMMON = 0.6;
 
-  /** Root of the inputs' mean square. At 3, a sum showed one digit, at 11 twenty-seven. */
+  /**
+   * The largest root mean square of the inputs. In our attacks on a sum of digits, 3 exposed one of
+   * them, and 11 exposed twenty-seven.
+   */
   private static final double LARGEST_VALUE = 5;
 
   private static final int SCALING_SAMPLES = 1000;
@@ -46,16 +56,17 @@ public final class DisclosureLimits {
   private DisclosureLimits() {}
 
   /**
-   * Why an agent must not train on data that a private run has scaled. If samples hardly differ, or
-   * have huge values, each neuron of a linear layer answers to few of them.
+   * The reason why an agent must not train on data with this run's scaling; empty if there is none.
+   * If samples hardly differ, or have huge values, few of them activate each neuron of a linear
+   * layer. That neuron's update then exposes them.
    *
-   * @param fitted the agent's data, as inputs of the network
+   * @param fitted the agent's preprocessed data
    */
   public static Optional<String> scalingFault(Dataset fitted, TrainingRun run) {
     float[] sample = new float[fitted.sampleSize()];
     double[] means = new double[sample.length];
     double[] squares = new double[sample.length];
-    boolean[] isScaled = new boolean[sample.length]; // words are inputs of 0 and 1
+    boolean[] isScaled = new boolean[sample.length]; // false for one-hot inputs
     int step = 1 + fitted.size() / SCALING_SAMPLES;
     int count = Math.ceilDiv(fitted.size(), step);
     LayerStack network = TrainingPlan.architecture(run).stack();
@@ -73,7 +84,8 @@ public final class DisclosureLimits {
     int[] scaled = IntStream.range(0, sample.length).filter(i -> isScaled[i]).toArray();
     double common = Arrays.stream(scaled).mapToDouble(i -> means[i] * means[i]).sum();
     double all = Arrays.stream(scaled).mapToDouble(i -> squares[i]).sum();
-    // All ramps of a column count as one input. Otherwise they would hide a huge one.
+    // A column's piecewise-linear inputs count as one. Otherwise their number would dilute the mean
+    // square, and hide a huge input.
     List<Feature> columns = LogData.read(run).columns();
     int numbers =
         columns.isEmpty()

@@ -17,13 +17,16 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Recognises the makers' MobileNet with Coppice's new head. The operator has chosen none of its
- * weights, so partners need not trust it. They need no file either: a definition has the digest of
- * each tensor, and every reader of the initial model checks those.
+ * Recognises a run that starts from the published MobileNet, with Coppice's new head. The operator
+ * has chosen none of those weights, so it cannot have crafted them for an attack. Partners need no
+ * copy to check this: a definition has the digest of each tensor, and every reader of the initial
+ * model checks those.
  */
 public final class KnownNetwork {
 
-  /** For each {@link MobileNet}, the digest of the digests of its tensors before the head. */
+  /**
+   * For each {@link MobileNet}, one digest over the digests of all its tensors except the head's.
+   */
   private static final Set<String> MOBILENETS =
       Set.of(
           "3a64a7e1f3f1523651763eeb7ac9933c64961335643b3f9c45859462f08e1287",
@@ -31,24 +34,36 @@ public final class KnownNetwork {
           "5bf2f75616b386fb88591cb2d6aa2a87ca732d5628b24cdec37a6ac29c433d67",
           "aacf282022cfc56c3c91e6621835311e1050ebe18ffb770e1c811bbc45642e89");
 
-  /** A definition may claim any number, and the head is built to compare it. */
+  /**
+   * Limits the memory for the head that is built for comparison, because a definition may claim any
+   * number of classes.
+   */
   private static final int MAX_CLASSES = 10_000;
 
   private static final int HEAD_TENSORS = 2;
 
   private KnownNetwork() {}
 
-  /** Whether a run has exactly that graph and these weights, and leaves pixels from 0 to 1. */
+  /**
+   * Whether a run has exactly the graph and weights of a known MobileNet, and gets pixels from 0 to
+   * 1 without further scaling.
+   */
   public static boolean isIn(TrainingRun run) {
     return backboneDigest(run).filter(MOBILENETS::contains).isPresent();
   }
 
-  /** Whether a run starts from weights that the operator cannot craft. */
+  /**
+   * Whether the operator cannot have crafted a run's initial weights, because they come from the
+   * seed or from a known network.
+   */
   public static boolean hasPublicStart(TrainingRun run) {
     return run.getModel() == null || isIn(run);
   }
 
-  /** Empty if anything differs besides the values before the head. */
+  /**
+   * The digest of the run's tensors before the head. Empty if the run differs from a MobileNet in
+   * anything but the values of those tensors.
+   */
   static Optional<String> backboneDigest(TrainingRun run) {
     List<Integer> sides = run.getArchitecture().getInputShape();
     Shape input = new Shape(sides.get(0), sides.get(1), sides.get(2));

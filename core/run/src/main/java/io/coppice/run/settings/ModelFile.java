@@ -21,9 +21,9 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The setting {@code model.file}. It is an ONNX file with the user's own network, which also gives
- * the other settings of the model. Or it has only the weights of a network that Coppice cannot
- * compute.
+ * Reads the setting {@code model.file}. An ONNX file holds the user's own network, and also
+ * determines the other model settings. An .npz file holds only the weights of a network that
+ * Coppice cannot compute.
  */
 public final class ModelFile {
 
@@ -50,12 +50,15 @@ public final class ModelFile {
     return toLog(OnnxNetwork.read(file));
   }
 
-  /** A network with its weights, for a definition. */
+  /** Describes a network and its initial weights for a run's definition. */
   public static ModelDefinition toLog(OnnxNetwork network) {
     return ImportedNetwork.toLog(network, parameters(network));
   }
 
-  /** The initial weights, in layout order. Units that pruning has made useless are cut. */
+  /**
+   * The initial weights, in layout order. Neurons and channels that earlier pruning has
+   * disconnected are pruned as well.
+   */
   public static float[] parameters(OnnxNetwork network) {
     LayerStack stack = network.stack();
     float[] parameters = network.parameters();
@@ -70,7 +73,7 @@ public final class ModelFile {
         : parameters(OnnxNetwork.read(file));
   }
 
-  /** A setting that must match the file, if there is one. */
+  /** Restricts a setting to the value that the model file implies, if the run has such a file. */
   static <T> SettingType<T> asInFile(
       SettingType<T> type, Function<TrainingRun, Optional<T>> inFile) {
     return type.suiting(
@@ -102,7 +105,7 @@ public final class ModelFile {
         .map(loss -> loss == BCE_WITH_LOGITS ? Loss.BCE_WITH_LOGITS : Loss.SOFTMAX_CROSS_ENTROPY);
   }
 
-  /** The only loss for a classifier with a single output. */
+  /** The loss that a binary classifier with a single output must have; empty for other networks. */
   static Optional<Loss> onlyLoss(TrainingRun run) {
     return read(run).filter(OnnxNetwork::isBinary).map(found -> Loss.SOFTMAX_CROSS_ENTROPY);
   }

@@ -61,16 +61,28 @@ public final class Settings {
           TensorEncoding.INT32,
           TensorEncoding.INT64);
 
-  /** Largest change of a parameter in a round / learning rate. No gradient causes more. */
+  /**
+   * The default of {@code privacy.range}, the largest change of a parameter in a round, as a
+   * multiple of the learning rate.
+   */
   private static final double DEFAULT_RANGE = 16;
 
-  /** Adam moves a weight by up to its rate per step, so this allows at least 400 steps at 0.01. */
+  /**
+   * The default of {@code privacy.range} for a partner's own training loop. Adam moves a weight by
+   * up to its learning rate per step, so this allows 400 steps at 0.01.
+   */
   private static final double OWN_LOOP_RANGE = 4;
 
-  /** Unnamed arrays have 32 bits, so their range can be wider at no cost. */
+  /**
+   * The default of {@code privacy.range} for an .npz file whose arrays have no names. Its updates
+   * have 32 bits, so a wider range costs no accuracy.
+   */
   private static final double UNNAMED_RANGE = 64;
 
-  /** With differential privacy, an update is a sum over all records. */
+  /**
+   * Replaces {@link #DEFAULT_RANGE} under differential privacy, where an update is a sum over all
+   * records instead of a mean.
+   */
   private static final double RECORDS_RANGE = 1000;
 
   public static final int DEFAULT_ROUNDS = 150;
@@ -78,7 +90,10 @@ public final class Settings {
 
   private static final long MINUTE_MILLIS = 60_000;
 
-  /** With a faster decay of its learning rate, a short run stops learning too early. */
+  /**
+   * The smallest default factor per round for the learning rate on images. With a faster decay, a
+   * short run stops learning too early.
+   */
   private static final double FASTEST_IMAGE_DECAY = 0.98;
 
   /** The fewest neurons in a hidden layer of the network for tables. */
@@ -654,10 +669,10 @@ public final class Settings {
           65_536,
           "Values per shard. Runs with many agents get smaller shards, so that several aggregators sum them");
 
-  /** All that a definition stores, with what only the planner sets. */
+  /** All settings that a definition stores, including those that only the planner sets. */
   public static final List<Setting<?>> STORED = List.copyOf(DECLARED);
 
-  /** Those that users can set. */
+  /** The settings that users can set. */
   public static final List<Setting<?>> ALL =
       STORED.stream()
           .filter(
@@ -666,7 +681,10 @@ public final class Settings {
 
   private Settings() {}
 
-  /** Nobody knows how long the first sum is with noise, running statistics or a foreign network. */
+  /**
+   * Private runs skip sums with an implausibly large norm. They accept the first sum if its norm
+   * cannot be predicted: with noise, with batch normalisation, or with an imported network.
+   */
   private static LongSums defaultLongSums(TrainingRun run) {
     if (run.getPrivacy() == null || RunDefinition.hasExactSums(run)) {
       return LongSums.TAKE;
@@ -692,11 +710,12 @@ public final class Settings {
 
   private static double serverLearningRate(TrainingRun run) {
     if (RunDefinition.hasDifferentialPrivacy(run)) {
-      // Small steps suit noise, and the more so the wider the layers are.
+      // Noise calls for small steps, and for smaller ones in networks with wider layers.
       return isTabular(run) ? 0.02 : 0.007;
     }
     double ofTiny = run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
-    // At 2, the model would swing forever around an optimum that agents reach within a round.
+    // A plain rate must stay below 2. At 2, the model would oscillate forever around an optimum
+    // that agents reach within one round.
     return switch (run.getTraining().getServerOptimiser()) {
       case ADAM -> isTiny(run) ? ofTiny : 0.03;
       case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
@@ -716,7 +735,8 @@ public final class Settings {
   }
 
   /**
-   * Whether a run allows {@link #BITS} other than 0, and its tensors are known to be a network's.
+   * Whether a run may quantise its updates. That needs settings that allow {@link #BITS}, and named
+   * tensors, because unnamed arrays may hold anything.
    */
   public static boolean canQuantise(TrainingRun run) {
     return !hasUnnamedArrays(run) && DefinitionRules.againstBits(run).isEmpty();
@@ -736,7 +756,10 @@ public final class Settings {
         * run.getTraining().getLearningRate();
   }
 
-  /** The last steps are small, so that agents with different data agree. */
+  /**
+   * Lets the learning rate fall towards 0.005, because small last steps keep agents with different
+   * data from drifting apart.
+   */
   private static double learningRateDecay(TrainingRun run) {
     double share = Math.min(1, 0.005 / run.getTraining().getLearningRate());
     double decay =
@@ -749,7 +772,10 @@ public final class Settings {
     return Math.round(decay * 1e6) / 1e6;
   }
 
-  /** All agents wait for the one that prunes, and the steps of a large network take long. */
+  /**
+   * Initial pruning decides more often in a large network, so that it ends sooner. Its steps are
+   * slow, and all other agents wait for it.
+   */
   private static int decideEvery(TrainingRun run) {
     int every = run.getPruning().getReconfigureEvery();
     boolean isLarge = has(run, network -> network.layout().prunableSize() > 1_000_000);
@@ -781,8 +807,8 @@ public final class Settings {
   }
 
   /**
-   * It starts once it clearly beats guessing, and ends after five decisions that change the density
-   * by at most a tenth.
+   * The defaults of initial pruning. It starts to prune once the accuracy clearly beats guessing,
+   * and ends after five decisions that change the density by at most a tenth.
    */
   private static InitialPruning initialPruning(TrainingRun run) {
     InitialPruning initial = new InitialPruning();
@@ -793,7 +819,7 @@ public final class Settings {
     return initial;
   }
 
-  /** Whether a definition has a group of settings. */
+  /** The type of a switch that adds a whole group of settings to a definition, or removes it. */
   private static SettingType<Boolean> group(Function<TrainingRun, ?> group) {
     return SettingType.<Boolean>of("true or false", BOOLEAN.parser(), String::valueOf)
         .storedAs((isOn, run) -> isOn ? group.apply(run) : Optional.empty(), _ -> "true");
@@ -837,7 +863,10 @@ public final class Settings {
     return run.getModel() == null && Algorithm.of(run).trainsNetwork();
   }
 
-  /** Imported networks have other names. */
+  /**
+   * Requires the name of a built-in network only if the run imports none, because imported networks
+   * have their own names.
+   */
   private static SettingType<String> networks() {
     return SettingType.<String>of(
             "one of " + String.join(", ", Architecture.networks()) + ", " + MobileNet.NAME,
@@ -881,15 +910,16 @@ public final class Settings {
   }
 
   /**
-   * Whether the first weights are used at many places of a sample. Otherwise, a division shows
-   * samples that dominate a neuron. With more than the plain mean these become many, because the
-   * model quickly learns most of the others.
+   * Whether the first layer shares its weights across many positions of a sample. A linear first
+   * layer does not, and dividing a neuron's weight update by its bias update exposes any sample
+   * that dominates it. Faster training exposes more samples, because the model soon fits all the
+   * others. So such networks get fewer local steps and no Adam by default.
    */
   public static boolean beginsWithConvolution(TrainingRun run) {
     return has(run, network -> network.outputPositions()[0] > 1);
   }
 
-  /** Whether the network is known, and passes a test. */
+  /** Whether Coppice knows the network's layers, and the network passes a test. */
   private static boolean has(TrainingRun run, Predicate<Architecture> test) {
     try {
       return ImportedNetwork.hasLayers(run) && test.test(TrainingPlan.architecture(run));

@@ -15,8 +15,8 @@ import java.util.function.Consumer;
 import java.util.function.IntFunction;
 
 /**
- * Finds the runs of a log that this version can train by. The protocol accepts more, such as those
- * with an unknown algorithm or a false sensitivity.
+ * Finds the runs of a log that this version of Coppice can take part in. The protocol accepts more,
+ * such as runs with an unknown algorithm or a false sensitivity.
  */
 public final class TrainingPlans {
 
@@ -42,13 +42,13 @@ public final class TrainingPlans {
   /**
    * The plan of a run that a user has asked for.
    *
-   * @throws UserError with the {@link #refusal}
+   * @throws UserError if the definition is invalid; its message is the {@link #refusal}
    */
   public static TrainingPlan require(RunDefinition run) {
     return of(run).orElseThrow(() -> UserError.failed("%s", refusal(run).orElseThrow()));
   }
 
-  /** A definition's {@link #fault} for people, with the run's id. */
+  /** A definition's {@link #fault} as a message for the user, with the run's id. */
   public static Optional<String> refusal(RunDefinition run) {
     return fault(run)
         .map(
@@ -61,7 +61,7 @@ public final class TrainingPlans {
     return among(log.runs());
   }
 
-  /** The plans of those definitions that have one, in their order. */
+  /** The plans of the valid definitions among these, in their order. */
   public static List<TrainingPlan> among(List<RunDefinition> runs) {
     return runs.stream().flatMap(run -> of(run).stream()).toList();
   }
@@ -73,13 +73,13 @@ public final class TrainingPlans {
         : all(log).reversed().stream().findFirst();
   }
 
-  /** Like the other method, for a run whose initial weights follow from its seed. */
+  /** Writes the definition of a run whose initial weights follow from its seed to the log. */
   public static TrainingPlan define(EventLog log, TrainingRun run) throws InterruptedException {
     return define(log, run, _ -> List.of());
   }
 
   /**
-   * Writes the lengths and limits into a definition, and then calls {@link
+   * Adds the lengths and limits of updates to a definition, and writes it to the log with {@link
    * EventLog#define(TrainingRun, IntFunction, Consumer)}.
    *
    * @throws IllegalArgumentException if the definition is invalid, or its id is malformed or taken

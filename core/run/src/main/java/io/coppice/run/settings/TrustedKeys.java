@@ -18,7 +18,7 @@ import java.util.TreeMap;
  */
 final class TrustedKeys {
 
-  /** The name of a file. Lists have spaces or brackets. */
+  /** Matches a file name. A list of keys differs from it by its spaces or brackets. */
   private static final String FILE = "([^\\s\\[]+)";
 
   static final SettingType<List<TrustedKey>> TYPE =

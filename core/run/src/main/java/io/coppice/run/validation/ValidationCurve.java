@@ -15,13 +15,14 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The validation scores of a run. It has one for each round without noise, and one at the end with
- * noise. A score that is mostly noise is dropped. Used by one thread.
+ * The validation scores of a run. Without differential privacy there is one for each round, and
+ * with it one at the end. A score that is mostly noise is dropped. Used by one thread.
  */
 public final class ValidationCurve {
 
   /**
-   * By this much an earlier model must beat the last one, because the best of many looks too good.
+   * The margin by which an earlier model's error must beat the last one's, because the best of many
+   * scores is partly luck.
    */
   private static final double MIN_GAIN = 0.01;
 
@@ -29,7 +30,7 @@ public final class ValidationCurve {
 
   private final Set<Validity> validities = EnumSet.noneOf(Validity.class);
 
-  /** By the round of their model. */
+  /** The scores, by the round after which their model was validated. */
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
 
   private int newestRound = Integer.MIN_VALUE;
@@ -40,7 +41,10 @@ public final class ValidationCurve {
     this.run = run;
   }
 
-  /** Takes a score that the pruning service reports. Nothing proves it. */
+  /**
+   * Adds a score that the pruning service reports. It is unverified, and is ignored after {@link
+   * #prove}.
+   */
   public void take(RoundValidated event) {
     if (run.holdsOut() && !isProven) {
       add(event);
@@ -48,10 +52,10 @@ public final class ValidationCurve {
   }
 
   /**
-   * Replaces all reported scores by those of a verified replay.
+   * Replaces all reported scores by those that an audit of the log has recomputed.
    *
-   * @param proven from the signed sums. If the replay ended before the first one, the reported
-   *     scores stay
+   * @param proven the scores from the signed sums. If the audit ended before the first one, the
+   *     reported scores stay
    */
   public void prove(List<RoundValidated> proven) {
     if (run.holdsOut() && !proven.isEmpty()) {
@@ -76,7 +80,8 @@ public final class ValidationCurve {
           new ValidationScore(
               round, event.getError(), event.getStandardError(), event.getGuessError());
       if (run.hasDifferentialPrivacy() && !score.isConclusive()) {
-        // Each noisy score includes the sums of the earlier ones, so those were clear only by luck.
+        // Each noisy score includes the sums of the earlier ones. So if this one is inconclusive,
+        // those were conclusive only by luck.
         scores.clear();
         isMostlyNoise = round == run.lastRound();
       } else {
@@ -96,7 +101,8 @@ public final class ValidationCurve {
   }
 
   /**
-   * The score of a trained model. No round validates the last one, so the one before stands for it.
+   * The score of the model after a round, or else of the round before; never that of the initial
+   * model. A model is validated during the next round, so the last one has no score of its own.
    */
   public Optional<ValidationScore> near(int round) {
     return after(round).or(() -> after(round - 1)).filter(score -> score.round() >= 0);
@@ -108,12 +114,13 @@ public final class ValidationCurve {
   }
 
   /**
-   * The round whose model to use: the last, unless an earlier one under the same mask is better.
-   * Only rounds that are also tested compete, so that the result has a test score. Empty if
-   * validation cannot choose.
+   * The round whose model to use: the last, unless an earlier one under the same mask has a clearly
+   * lower validation error. Only rounds that are evaluated on test data compete, so that the result
+   * has a test score. Empty if there are no scores to choose by.
    */
   public Optional<Integer> bestRound(int lastRound) {
-    // Just after a new mask, the model is not the one that was validated or tested.
+    // If a new mask follows the last round, that round's pruned model was never validated or
+    // tested.
     int last = run.newMaskAfter(lastRound) ? lastRound - 1 : lastRound;
     Optional<ValidationScore> end = near(last);
     if (!run.validatesEachRound() || end.isEmpty()) {
@@ -129,12 +136,12 @@ public final class ValidationCurve {
             .orElse(last));
   }
 
-  /** Whether the sums of any round were of this kind. */
+  /** Whether the validation sums of any round had this validity. */
   public boolean has(Validity validity) {
     return validities.contains(validity);
   }
 
-  /** A score for people, such as {@code validation error 0.123}. */
+  /** A score as text, such as {@code validation error 0.123}. */
   public String figure(ValidationScore score) {
     return "validation error "
         + Figures.decimals(score.error(), 3)
@@ -143,12 +150,12 @@ public final class ValidationCurve {
             : "");
   }
 
-  /** The {@link #figure}, with a remark if no replay has proven it. */
+  /** The {@link #figure}, marked "as reported" unless an audit has recomputed it. */
   public String text(ValidationScore score) {
     return figure(score) + (isProven ? "" : " (as reported)");
   }
 
-  /** The best score under an earlier mask than that of a round's model. */
+  /** The best score among the models with an earlier mask than the model after {@code round}. */
   public Optional<ValidationScore> bestBeforePruning(int round) {
     return scores.tailMap(0).values().stream()
         .filter(score -> run.maskVersionIn(score.round() + 1) < run.maskVersionIn(round + 1))

@@ -8,21 +8,31 @@ import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
 /**
- * The values that end each upload of a table without noise. They give the errors of the round's
- * starting model and of guessing, as means over an agent's held-out people.
+ * Encodes validation results for secure aggregation, in table runs without differential privacy.
+ * Each agent appends them to its upload. They are the errors of the round's starting model and of
+ * guessing, as means over the agent's held-out people.
  */
 public final class ValidationSums {
 
-  /** Values in an upload: 1, the two errors, and 0 unless the agent abstains. */
+  /**
+   * The number of values: a 1 that counts the agents, the two errors, and a flag that is 0 unless
+   * the agent abstains.
+   */
   public static final int LENGTH = 4;
 
-  /** The largest error of one person: a number that is off by three standard deviations. */
+  /**
+   * The cap on one person's error. It equals the squared error of a prediction that is off by three
+   * standard deviations.
+   */
   public static final double CAP = 9;
 
   /** Errors are rounded to this step. Further digits would help only an attacker. */
   private static final double STEP = 0x1p-10;
 
-  /** The largest pad, in steps. A float holds each of them exactly. */
+  /**
+   * Bounds the random numbers of an {@link #abstention}, in multiples of {@link #STEP}. A float
+   * holds each of them exactly.
+   */
   private static final int PAD_STEPS = 1 << 24;
 
   private ValidationSums() {}
@@ -37,7 +47,7 @@ public final class ValidationSums {
   }
 
   /**
-   * What an agent adds that has too few people to hold some out: random numbers, which hide the
+   * What an agent adds if it has too few people to hold some out: random numbers, which hide the
    * others' errors. With zeros, the sum could be the score of the only large partner.
    */
   public static float[] abstention(RandomGenerator secret) {
@@ -69,10 +79,12 @@ public final class ValidationSums {
       Validity validity = sum[3] > 0 ? Validity.TOO_FEW : Validity.IMPOSSIBLE;
       return new RoundValidated(round - 1, 0.0, 0.0, 1.0, validity);
     }
-    // By default, a round takes each row at most twice, and a tenth of them is held out.
+    // Estimates the held-out people, whose number is secret. By default, a round uses each row at
+    // most twice, and a tenth of the rows is held out.
     double people = agents * Math.clamp(run.samplesPerRound() / 20, AgentData.MIN_VALIDATED, 250);
     double error = (double) sum[1] / sum[2];
-    // Most people have almost no error, and a few a large one. So the variance is twice the mean.
+    // Most people have almost no error, and a few a large one. So the variance is taken to be twice
+    // the mean.
     return new RoundValidated(
         round - 1, error, Math.sqrt(2 * error / people), sum[2] / agents, Validity.VALID);
   }

@@ -1,4 +1,5 @@
 /**
- * What the partners' errors on their held-out rows say about a model, and what follows from them.
+ * Scores a model by the partners' errors on their held-out rows, and chooses the best round from
+ * those scores.
  */
 package io.coppice.run.validation;

@@ -26,7 +26,10 @@ public final class Absence {
 
   private Absence() {}
 
-  /** Says it. The agent's own log has the details, which may show its data. */
+  /**
+   * Builds and signs the statement. It has only a coarse reason, because the details may reveal
+   * data. Those stay in the agent's own log.
+   */
   public static AgentAbsent of(
       RunDefinition run, String agentId, AbsenceReason reason, PrivateKey key) {
     AgentAbsent absent =
@@ -37,9 +40,10 @@ public final class Absence {
   }
 
   /**
-   * Adds to a transaction which version an agent or keeper has, and whether it takes part.
+   * Adds to a transaction which version of Coppice an agent or keeper has, and whether it takes
+   * part.
    *
-   * @param reason empty if it takes part
+   * @param reason why it does not take part; empty if it does
    */
   public static void tell(
       TransactionalWriter writer,
@@ -52,7 +56,10 @@ public final class Absence {
     reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(run, name, why, key)));
   }
 
-  /** Whether the agent itself says so, as far as the run names its key. */
+  /**
+   * Whether the statement has the signature of the agent or partner that it names. A run that
+   * trusts no particular keys accepts every statement.
+   */
   static boolean isGenuine(RunDefinition run, AgentAbsent absent) {
     return run.trustedKey(absent.getAgentId())
         .or(() -> run.isPrivate() ? run.partnerKey(absent.getAgentId()) : Optional.empty())
@@ -70,7 +77,7 @@ public final class Absence {
         absent.getSince().toEpochMilli());
   }
 
-  /** The reason for the operator; follows the agent's name. */
+  /** Explains the reason to the operator, as a phrase that follows the agent's name. */
   static String text(AgentAbsent absent) {
     return START
         + switch (absent.getReason()) {

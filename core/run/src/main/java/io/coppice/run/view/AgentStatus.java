@@ -18,13 +18,19 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/** What a run's ledger says about one agent. In a large open run, the agent cannot see this. */
+/**
+ * What a run's ledger says about one agent, for the operator. In a large open run, agents read only
+ * a short ledger, which lacks these details.
+ */
 public final class AgentStatus {
 
   private final String agentId;
   private final Map<RejectReason, Integer> rejections = new EnumMap<>(RejectReason.class);
 
-  /** By reason, so that updates of a namesake do not hide the agent's own. */
+  /**
+   * The newest rejection for each reason. So rejections of somebody else who uses the same id do
+   * not hide the agent's own.
+   */
   private final Map<RejectReason, UpdateRejected> newest = new EnumMap<>(RejectReason.class);
 
   private int counted;

@@ -16,7 +16,7 @@ import java.util.OptionalDouble;
  * @param effectiveRound first round under this mask
  * @param keptPerLayer active weights per prunable layer
  * @param activeParameters including parameters that cannot be pruned
- * @param cost share of the full network's cost, if the policy states it
+ * @param cost the remaining share of the full network's cost; empty unless the policy states it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record MaskSize(

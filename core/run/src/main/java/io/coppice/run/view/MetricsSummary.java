@@ -25,12 +25,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * How good a model is, for people. The figures that say most come first: where a class is rare,
- * accuracy says little. Every figure stands beside that of the simplest guess.
+ * Describes and compares a model's test results for the user. The most informative figures come
+ * first, because accuracy says little if a class is rare. Figures can be shown beside a baseline
+ * that ignores the input.
  */
 public final class MetricsSummary {
 
-  /** The recall of more classes would not fit on a line. */
+  /** Recall is listed for at most this many classes, because more would not fit on a line. */
   private static final int MAX_CLASSES = 10;
 
   /** A difference of up to so many standard errors counts as chance. */
@@ -39,16 +40,22 @@ public final class MetricsSummary {
   /** Smaller differences of scores do not matter, however many samples prove them. */
   private static final double NEGLIGIBLE = 0.01;
 
-  /** Share by which the loss may rise, because longer training makes a model too sure. */
+  /**
+   * The relative rise of the loss that is still harmless, because longer training makes a model
+   * overconfident.
+   */
   private static final double MAX_SAFE_RISE = 0.15;
 
-  /** Times the loss of guessing. Accurate models with noise reach about half of that. */
+  /**
+   * A model has diverged if its loss is this many times that of guessing. Even accurate models
+   * reach about half of that under differential privacy.
+   */
   private static final double DIVERGED = 4;
 
-  /** A class is lost if its recall is below this, or has fallen by more. */
+  /** A class counts as lost if its recall is below this, or has fallen by more than this. */
   private static final double LOST_RECALL = 0.2;
 
-  /** Fewer test samples say nothing about a class. */
+  /** The fewest test samples of a class from which its recall is judged. */
   private static final int MIN_OF_CLASS = 5;
 
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -56,10 +63,10 @@ public final class MetricsSummary {
   private final TrainingPlan run;
   private final RoundEvaluated evaluated;
 
-  /** Null if the record has none. */
+  /** The detailed metrics; null if the record has none. */
   private final Metrics answers;
 
-  /** Null until a name is needed. */
+  /** Loaded lazily, when a class name or unit is needed. */
   private DataSpec data;
 
   public MetricsSummary(TrainingPlan run, RoundEvaluated evaluated) {
@@ -68,7 +75,7 @@ public final class MetricsSummary {
     this.answers = EvaluationRecords.answers(evaluated).orElse(null);
   }
 
-  /** The round after which the model was evaluated; -1 for the first weights. */
+  /** The round after which the model was evaluated; -1 for the initial weights. */
   public int round() {
     return evaluated.getRound();
   }
@@ -130,7 +137,10 @@ public final class MetricsSummary {
     return Figures.digits(value, 4) + (unit().isEmpty() ? "" : " " + unit());
   }
 
-  /** The definition of a network that Coppice cannot compute need not describe its outputs. */
+  /**
+   * The target's unit. It may be empty, also because the definition of a network that Coppice
+   * cannot compute need not describe its outputs.
+   */
   private String unit() {
     return data().target().map(Target::unit).orElse("");
   }
@@ -175,7 +185,8 @@ public final class MetricsSummary {
   }
 
   /**
-   * The agents' AUCs cannot be added up, so only their rounds with a single report would have one.
+   * If agents evaluate, only rounds with a single report have an AUC, because AUCs cannot be
+   * merged. So such runs use it only if a class is rare.
    */
   private boolean usesAuc(ClassMetrics classes) {
     return classes.auc().isPresent()
@@ -183,7 +194,10 @@ public final class MetricsSummary {
             || run.definition().getEvaluation().getMode() != EvaluationMode.FEDERATED);
   }
 
-  /** The AUC cannot see shifted probabilities. The accuracy can, unless a class is rare. */
+  /**
+   * Whether comparisons must check the accuracy beside the AUC. The AUC misses a shift of all
+   * probabilities. The accuracy shows it, unless a class is rare.
+   */
   boolean needsAccuracy() {
     return answers instanceof ClassMetrics classes && usesAuc(classes) && classes.rare().isEmpty();
   }
@@ -194,7 +208,10 @@ public final class MetricsSummary {
         && accuracy() - other.accuracy() > Math.max(NEGLIGIBLE, other.score() - score());
   }
 
-  /** Whether this model is better than another one on the same test data, if only by chance. */
+  /**
+   * Whether this model is better than another one on the same test data. The difference need not be
+   * significant.
+   */
   boolean beats(MetricsSummary other) {
     double gain = score() - other.score();
     return needsAccuracy()
@@ -218,8 +235,8 @@ public final class MetricsSummary {
 
   /**
    * Whether this model is worse than another one on the same test data, by more than chance. On few
-   * samples the loss shows that sooner than the score. But noise raises the loss of good models,
-   * too.
+   * samples, the loss shows that sooner than the score. It is ignored under differential privacy,
+   * whose noise raises the loss of good models, too.
    */
   boolean isWorseThan(MetricsSummary other) {
     double harmless = Math.max(MAX_SAFE_RISE * Math.abs(other.loss()), 1 / Math.sqrt(samples()));
@@ -241,8 +258,8 @@ public final class MetricsSummary {
   }
 
   /**
-   * The classes that this model finds much less often than an earlier one. Without an earlier one,
-   * those that it hardly finds.
+   * The classes whose recall is much lower than an earlier model's. Without an earlier model, the
+   * classes whose recall is very low.
    *
    * @return texts such as {@code ill (12 %)}
    */
@@ -250,7 +267,7 @@ public final class MetricsSummary {
     if (!(answers instanceof ClassMetrics now)) {
       return List.of();
     }
-    // If the ranking has improved, a lower recall only shows another threshold.
+    // If the AUC has improved, a lower recall only means that the decision threshold has moved.
     Optional<ClassMetrics> before =
         earlier
             .filter(old -> !usesAuc(now) || old.score() >= score())
@@ -270,7 +287,10 @@ public final class MetricsSummary {
     return classes.recall(label).orElseThrow() < LOST_RECALL;
   }
 
-  /** A young model may answer one class too often, so F1 must have fallen, too. */
+  /**
+   * Also requires a lower F1, because an early model may owe its high recall to predicting one
+   * class too often.
+   */
   private static boolean hasLostRecall(ClassMetrics before, ClassMetrics now, int label) {
     double old = before.recall(label).orElseThrow();
     double chance = CHANCE * Math.sqrt(variance(old, now.samples().get(label)));
@@ -289,7 +309,7 @@ public final class MetricsSummary {
         && loss() > DIVERGED * Math.log(Math.max(2, classes.samples().size()));
   }
 
-  /** The standard error of the score. Errors of predicted numbers are taken to be normal. */
+  /** The standard error of the score. For regression, it assumes normally distributed errors. */
   private double standardError() {
     return switch (answers) {
       case NumberMetrics _ -> (1 - score()) * Math.sqrt(2.0 / samples());
@@ -318,9 +338,10 @@ public final class MetricsSummary {
   }
 
   /**
-   * Whether answers that ignore the input would do as well. False if the record cannot tell.
+   * Whether the model is no better than predictions that ignore the input. False if the record has
+   * too few details to tell.
    *
-   * @param tried of how many models this is the best
+   * @param tried the number of models of which this is the best; more of them raise the bar
    */
   public boolean isGuessing(long tried) {
     double errors = Math.sqrt(CHANCE * CHANCE + 2 * Math.log(Math.max(1, tried)));
@@ -363,7 +384,7 @@ public final class MetricsSummary {
         };
   }
 
-  /** Adds the figures of a curve. */
+  /** Adds the figures that are plotted for each round. */
   void addTo(ObjectNode json) {
     json.put("loss", evaluated.getLoss());
     if (!isJudged()) {
@@ -384,7 +405,7 @@ public final class MetricsSummary {
     }
   }
 
-  /** Adds all figures, also the simplest guess and those of each class. */
+  /** Adds all figures, including the baseline and the figures of each class. */
   public void writeTo(ObjectNode json) {
     addTo(json);
     json.put("scoreName", scoreName());

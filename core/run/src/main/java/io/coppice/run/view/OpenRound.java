@@ -14,8 +14,8 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Who has reported in the open round, for terminal and page. In a round that is being unblinded,
- * the participants are the keepers.
+ * Who has reported in the open round, for the terminal and the web page. While the sum is being
+ * unblinded, the participants are the keepers.
  *
  * @param reported participants with an update that is not rejected
  * @param rejected participants with only rejected updates; they may try again

@@ -16,7 +16,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** Which partners the sums of a run with {@code privacy.patience} lack, and which were dropped. */
+/**
+ * Tracks which partners were missing from the sums, and which rounds were dropped. That happens in
+ * runs with {@code privacy.patience}, which continue without absent partners.
+ */
 public final class Outages {
 
   private static final int MAX_NAMED = 10;
@@ -43,7 +46,7 @@ public final class Outages {
       changes.put(round, EventText.of(closed));
       return;
     }
-    // If rounds draw their agents, most partners are left out on purpose.
+    // If each round samples its agents, partners are left out on purpose.
     if (run.patience().isEmpty() || run.definition().getParticipation().getParticipants() != null) {
       return;
     }
@@ -59,7 +62,7 @@ public final class Outages {
     now.forEach(name -> missed.merge(name, 1, Integer::sum));
   }
 
-  /** What has changed in a closed round, as a sentence. */
+  /** A sentence if the round was dropped, or had other partners than the round before. */
   public Optional<String> changeIn(int round) {
     return Optional.ofNullable(changes.get(round));
   }

@@ -14,15 +14,19 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * What differential privacy promises about a run and its model, in plain words. A model also knows
- * what the earlier runs of its series have learnt, so they count, too.
+ * What differential privacy promises about a run and its model, in plain words. A model keeps what
+ * it learnt in the earlier runs that it continues, so their privacy costs count, too.
  *
- * @param muSquared the square of mu, of the whole series; 0 if the run has no differential privacy
+ * @param muSquared the privacy cost of all those runs, as mu squared of Gaussian differential
+ *     privacy; 0 if the run has no differential privacy
  * @param limits sentences on what the promise covers
  */
 public record PrivacyGuarantee(double muSquared, List<String> limits) {
 
-  /** Characters for the ids of runs. A model's file has only so much room for these sentences. */
+  /**
+   * The most characters for a list of run ids, because a model's file reserves limited room for
+   * these sentences.
+   */
   private static final int NAMED = 200;
 
   /** What a reader must know about a run that has only secure aggregation. */
@@ -31,7 +35,9 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
           + " readers of the log may rebuild rows or images from the sums.";
 
   /**
-   * @param all the runs of the log; asked only for a run with differential privacy that continues
+   * Sums the privacy costs of a run and of the runs that it continues.
+   *
+   * @param all the runs of the log; called only for a run with differential privacy that continues
    *     another one
    */
   public static PrivacyGuarantee of(TrainingPlan run, Supplier<List<TrainingPlan>> all) {
@@ -89,12 +95,12 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
                 bundle));
   }
 
-  /** Sentences about a run; none if it has no differential privacy. */
+  /** The guarantee as sentences about the run; empty without differential privacy. */
   public List<String> promise() {
     return lines("Single records are protected (epsilon %s, delta 1e-5).");
   }
 
-  /** Sentences about its model. */
+  /** The guarantee as sentences about the trained model; empty without differential privacy. */
   public List<String> ofModel() {
     return lines(
         "Trained with differential privacy for single records: epsilon %s, delta 1e-5, provided that"

@@ -8,10 +8,11 @@ import java.util.Optional;
  * @param round -1 for initial pruning
  * @param contributors number of admitted updates
  * @param rejected number of rejected updates
- * @param verdict on the model after the round; empty if there is none yet
- * @param mask the next mask
+ * @param verdict the evaluation of the model after the round; empty if there is none yet
+ * @param mask the mask of the next round
  * @param bytesUp bytes of the records that all agents sent since their previous updates
- * @param bytesDown the same for those that they read. Neither counts keepers or network protocols
+ * @param bytesDown the same for the records that they read. Neither counts keepers or network
+ *     protocols
  * @param seconds time since the previous round closed, without time in which the run was stopped or
  *     all agents were gone
  * @param estimatedSeconds estimate by the definition's cost model, under the next mask. For initial

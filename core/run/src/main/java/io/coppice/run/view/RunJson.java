@@ -17,7 +17,7 @@ public final class RunJson {
 
   private RunJson() {}
 
-  /** The figures of a table's row. */
+  /** The summary of a run, as shown in a list of runs. */
   public static ObjectNode of(RunView run) {
     ObjectNode node =
         JSON.createObjectNode()

@@ -78,14 +78,19 @@ import java.util.stream.Stream;
  */
 public final class RunView implements AutoCloseable {
 
-  /** Goes with the score of a round that {@link #isChosenByScore}. */
+  /** The caveat to show beside the score of a round that {@link #isChosenByScore}. */
   public static final String CHOSEN_BY_SCORE =
       "The same test data chose the round, so expect a slightly lower score on new data.";
 
-  /** By how much the best model may be larger than the last one. */
+  /**
+   * A model counts as about as small as the last one if its density is at most this many times as
+   * high.
+   */
   private static final double LARGER = 1.1;
 
-  /** Among equals, the latest is the best. */
+  /**
+   * Orders evaluations from worst to best: by score, then by loss, and then the later round wins.
+   */
   private static final Comparator<MetricsSummary> BY_SCORE =
       Comparator.comparingDouble(MetricsSummary::score)
           .thenComparingDouble(verdict -> -verdict.loss())
@@ -95,7 +100,7 @@ public final class RunView implements AutoCloseable {
   public enum Standing {
     /** No aggregator has accepted it yet. */
     DEFINED,
-    /** For agents and keepers to join. */
+    /** It waits for agents and keepers to join. */
     WAITING,
     RUNNING,
     STOPPED,
@@ -118,7 +123,7 @@ public final class RunView implements AutoCloseable {
     private long bytesDown;
     private RoundEvaluated evaluated;
 
-    /** An evaluation that is written twice counts once. */
+    /** Who has evaluated this round, so that an evaluation that is written twice counts once. */
     private final Set<String> evaluators = new HashSet<>();
   }
 
@@ -129,7 +134,7 @@ public final class RunView implements AutoCloseable {
   private final LogReader reader;
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
 
-  /** By effective round. */
+  /** The masks, by the first round that uses them. */
   private final TreeMap<Integer, MaskSize> masks = new TreeMap<>();
 
   private final RoundClock clock = new RoundClock();
@@ -142,30 +147,33 @@ public final class RunView implements AutoCloseable {
   private final ValidationCurve validation;
   private final CostModel cost;
 
-  /** Null unless the run cuts to a size limit. */
+  /** The newest mask; null unless the run prunes to a size limit. */
   private MaskPublished newestCut;
 
   private final Map<String, InitialPruningProgress> initialPruning = new HashMap<>();
   private String pruner;
 
   /**
-   * @param at the broker's time
+   * @param at the broker's timestamp of the statement, in epoch milliseconds
    */
   private record Absent(AgentAbsent statement, long at) {}
 
-  /** By agent. */
+  /** Each agent's newest statement that it does not take part. */
   private final SortedMap<String, Absent> absent = new TreeMap<>();
 
-  /** When agents have joined last. */
+  /** When each agent last joined, in epoch milliseconds. */
   private final Map<String, Long> joinedAt = new HashMap<>();
 
-  /** By agent. */
+  /** The exclusions in force, by agent id. */
   private final SortedMap<String, AgentExcluded> excluded = new TreeMap<>();
 
-  /** Why agents are in trouble, until they contribute or join again. */
+  /**
+   * By agent id, a phrase about its rejection or silence. It is removed when the agent contributes
+   * or joins again.
+   */
   private final SortedMap<String, String> troubles = new TreeMap<>();
 
-  /** By agent or keeper. */
+  /** The version of Coppice that each agent or keeper has reported. */
   private final Map<String, String> versions = new HashMap<>();
 
   private final SortedSet<Integer> skipped = new TreeSet<>();
@@ -258,7 +266,7 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
-   * Takes the next record of the run.
+   * Processes the next record of the run.
    *
    * @return its event, mask, metric or submission; empty if it was ignored
    */
@@ -335,7 +343,7 @@ public final class RunView implements AutoCloseable {
       }
       case LedgerEvent.KeeperJoined keeper -> {}
       case LedgerEvent.Named named ->
-          // From now on, the round waits for its keepers.
+          // The contributors are fixed, so the round now waits for the keepers to unblind the sum.
           opened = RoundOpened.newBuilder(opened).setParticipants(run.keepers(opened)).build();
     }
     for (String agent : silent()) {
@@ -420,13 +428,19 @@ public final class RunView implements AutoCloseable {
         && (!run.newMaskAfter(last) || masks.containsKey(last + 1));
   }
 
-  /** Whether a last evaluation is likely: there was an earlier one, or none was due. */
+  /**
+   * Whether the last round is likely to be evaluated: an earlier model was, or the algorithm has no
+   * usable model before its last round.
+   */
   public boolean expectsVerdict() {
     return newestVerdict().or(this::firstVerdict).isPresent()
         || (run.hasLayers() && run.hasExactSums());
   }
 
-  /** The run with its last evaluation. It waits for that until a minute after the end. */
+  /**
+   * Returns a view that includes a finished run's last evaluation. It rereads the log until that
+   * arrives, for up to a minute after the run's end.
+   */
   public RunView settled(EventLog log) throws InterruptedException {
     RunView view = this;
     while (finished != null
@@ -445,34 +459,34 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
-   * The training samples that one of the {@link #agents} has claimed. In a private run, all claim
-   * 1.
+   * The number of training samples that one of the {@link #agents} has declared. In a private run,
+   * all declare 1.
    */
   public int samplesOf(String agentId) {
     return records.state().agents().get(agentId).getSampleCount();
   }
 
-  /** Like {@link RunState#seal}. */
+  /** The hash of the whole run; see {@link RunState#seal}. */
   public String seal() {
     return records.state().seal();
   }
 
-  /** Agents that were silent in a round, if the last event has ended one. */
+  /** If the last ledger event ended a round, the agents that sent nothing in it. */
   public List<String> silent() {
     return records.state().silent();
   }
 
-  /** Why agents are in trouble, such as {@code has been silent since round 7}. */
+  /** A phrase for each rejected or silent agent, such as {@code has been silent since round 7}. */
   SortedMap<String, String> troubles() {
     return troubles;
   }
 
-  /** How slow agents are, such as {@code trained only 40 % of the steps of round 7}. */
+  /** A phrase for each slow agent, such as {@code trained only 40 % of the steps of round 7}. */
   SortedMap<String, String> slow() {
     return slow.of(agents().stream().filter(agent -> !excluded.containsKey(agent)).toList());
   }
 
-  /** Updates that counted with fewer steps than the definition asks for. */
+  /** The number of accepted updates with fewer local steps than the definition asks for. */
   public int shortenedUpdates() {
     return slow.shortenedUpdates();
   }
@@ -506,7 +520,7 @@ public final class RunView implements AutoCloseable {
                 Collectors.toList()));
   }
 
-  /** Whether an agent has neither joined nor said anything. */
+  /** Whether an expected agent has neither joined nor reported its version. */
   boolean hasSilentAgents() {
     return missingAgents().stream().anyMatch(agent -> !versions.containsKey(agent));
   }
@@ -521,7 +535,9 @@ public final class RunView implements AutoCloseable {
     return Collections.unmodifiableSortedMap(excluded);
   }
 
-  /** Like {@link RunState#refusal(RunAction, String)}. */
+  /**
+   * Why the operator's action is not possible now; see {@link RunState#refusal(RunAction, String)}.
+   */
   public Optional<Fault> refusal(RunAction action, String agentId) {
     return records.state().refusal(action, agentId);
   }
@@ -531,7 +547,7 @@ public final class RunView implements AutoCloseable {
     return validation;
   }
 
-  /** The size of a model for people, such as {@code width 32} or {@code density 0.2500}. */
+  /** The size of a model as text, such as {@code width 32} or {@code density 0.2500}. */
   public String size(double density) {
     Integer width = run.definition().getArchitecture().getWidth();
     return width != null && density == 1
@@ -555,7 +571,7 @@ public final class RunView implements AutoCloseable {
                     .formatted(validation.text(score), score.round()));
   }
 
-  /** Whether validation chooses the result's round, so that test data do not. */
+  /** Whether the best round is chosen by validation scores, instead of test scores. */
   public boolean isChosenByValidation() {
     return validation.bestRound(lastClosedRound()).isPresent();
   }
@@ -564,12 +580,15 @@ public final class RunView implements AutoCloseable {
     return outages;
   }
 
-  /** Keepers that have cost a round, and have not joined again. */
+  /** Keepers that have failed to answer in a round, and have not joined again since. */
   List<String> silentKeepers() {
     return records.state().progress().getSilentKeepers();
   }
 
-  /** Whether the run has not begun, but will after {@code privacy.patience}. */
+  /**
+   * Whether the run has not begun, but has a quorum. It will start without the other partners after
+   * {@code privacy.patience}.
+   */
   public boolean startsWithQuorum() {
     return opened == null && records.state().couldContinue();
   }
@@ -632,7 +651,7 @@ public final class RunView implements AutoCloseable {
     return records.state().phase() == Phase.FINISHING;
   }
 
-  /** Rounds whose sum was far too long, and has changed nothing. */
+  /** Rounds that left the model unchanged, because the norm of their sum was implausibly large. */
   SortedSet<Integer> skipped() {
     return skipped.subSet(0, lastClosedRound() + 1);
   }
@@ -659,12 +678,15 @@ public final class RunView implements AutoCloseable {
         .filter(round -> !state.isOver() && round.getRound() > state.lastClosedRound());
   }
 
-  /** Like {@link RunState#submissionsSince}. */
+  /**
+   * The time from which to search for the open round's submissions; see {@link
+   * RunState#submissionsSince}.
+   */
   public long submissionsSince() {
     return records.state().submissionsSince();
   }
 
-  /** Like {@link RunState#lastRound}. */
+  /** The round with which the run ends; see {@link RunState#lastRound}. */
   public int lastRound() {
     return records.state().lastRound();
   }
@@ -674,7 +696,9 @@ public final class RunView implements AutoCloseable {
     return Math.max(-1, records.state().lastClosedRound());
   }
 
-  /** Estimates initial pruning: its steps, and one transfer of the remaining weights. */
+  /**
+   * Estimates the seconds of initial pruning: its steps, and one transfer of the remaining weights.
+   */
   private double warmStartSeconds(MaskSize after) {
     return initialPruning().map(InitialPruningProgress::getEstimatedSeconds).orElse(0.0)
         + cost.communicationSecondsPerWeight() * IntStream.of(after.keptPerLayer()).sum();
@@ -702,13 +726,16 @@ public final class RunView implements AutoCloseable {
     return Optional.ofNullable(masks.lastEntry()).map(Map.Entry::getValue);
   }
 
-  /** On the weights that round 0 starts from; only of a model that came with them. */
+  /**
+   * The evaluation of the weights that round 0 starts from. Only a run that imports its initial
+   * weights has one.
+   */
   public Optional<MetricsSummary> firstVerdict() {
     return Optional.ofNullable(rounds.get(RunDefinition.INITIAL_PRUNING_ROUND))
         .flatMap(this::verdict);
   }
 
-  /** On the newest model that was evaluated; empty before the first. */
+  /** The newest evaluation; empty before the first. */
   public Optional<MetricsSummary> newestVerdict() {
     return rounds.descendingMap().values().stream()
         .flatMap(round -> verdict(round).stream())
@@ -749,20 +776,20 @@ public final class RunView implements AutoCloseable {
             round.trainSeconds / Math.max(1, round.reports)));
   }
 
-  /** How long each closed round took, from round 0. */
+  /** The seconds that each closed round took, from round 0. */
   double[] seconds() {
     return IntStream.rangeClosed(0, lastClosedRound()).mapToDouble(clock::seconds).toArray();
   }
 
-  /** The newest round with all figures. */
+  /** The newest closed round whose figures are complete. */
   public Optional<RoundProgress> newestClosedRound() {
     int last = lastClosedRound();
     return round(last).or(() -> round(last - 1)).filter(round -> round.round() >= 0);
   }
 
   /**
-   * The model to use: that of {@link #bestTrainedRound}, or as round -1 the one that the run began
-   * with, if that is better. Empty if no round was evaluated.
+   * The round whose model to use. That is {@link #bestTrainedRound}, or round -1 if the initial
+   * model is better. Empty if no round was evaluated.
    */
   public Optional<RoundProgress> bestRound() {
     return bestTrainedRound().map(best -> best.verdict().flatMap(this::startIfBetter).orElse(best));
@@ -783,12 +810,18 @@ public final class RunView implements AutoCloseable {
         .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
   }
 
-  /** A private run also prunes a model that the operator has trained elsewhere. */
+  /**
+   * Whether the run may have pruned an imported model although nobody asked for that, as private
+   * runs do by default.
+   */
   private boolean mayBeCutUnasked() {
     return run.isPrivate() && run.continuesFrom().isEmpty() && masks.containsKey(0);
   }
 
-  /** On the model that the run began with, unless the run was to make it smaller. */
+  /**
+   * The evaluation of the initial model, if it is a fair rival. Empty if the run's job was to make
+   * that model smaller.
+   */
   Optional<MetricsSummary> comparableStart() {
     if (firstVerdict().isEmpty() || run.firstRound() != 0 || !masks.containsKey(0)) {
       return Optional.empty();
@@ -796,7 +829,10 @@ public final class RunView implements AutoCloseable {
     return isSmall(masks.get(0)) || cutsAgain() ? firstVerdict() : Optional.empty();
   }
 
-  /** Its first model never answers them, which older test data do not show. */
+  /**
+   * Whether the run adds classes to an earlier run's model. Its initial model never predicts them,
+   * which older test data would not show.
+   */
   boolean addsClasses() {
     return earlier().anyMatch(other -> !other.layout().equals(run.layout()));
   }
@@ -806,7 +842,10 @@ public final class RunView implements AutoCloseable {
         .flatMap(from -> all.get().stream().filter(other -> other.id().equals(from.getRun())));
   }
 
-  /** Such a run lets units grow again, only to end with the size of the earlier model. */
+  /**
+   * Whether the run regrows the neurons and channels of an earlier run's model, only to prune them
+   * back to about the same size.
+   */
   private boolean cutsAgain() {
     Double cost = run.definition().getPruning().getTargetCost();
     return cost != null
@@ -815,7 +854,7 @@ public final class RunView implements AutoCloseable {
             .anyMatch(
                 other ->
                     other.getPruning().getTargetCost() == null
-                        ? ImportedNetwork.density(other) < 1 // it kept the mask of an earlier cut
+                        ? ImportedNetwork.density(other) < 1 // that run kept an earlier run's mask
                         : other.getPruning().getTargetCost() <= LARGER * cost);
   }
 
@@ -828,7 +867,7 @@ public final class RunView implements AutoCloseable {
     return density <= (cutsToSizeLimit() ? last : LARGER * last);
   }
 
-  /** Whether the run has trained, but was ended before its cuts had reached the size limit. */
+  /** Whether the run has trained, but was ended before pruning had reached the size limit. */
   boolean endedOverSizeLimit() {
     int last = lastClosedRound();
     if (newestCut == null || finished().isEmpty() || last < 0 || last >= run.lastRound()) {
@@ -839,7 +878,10 @@ public final class RunView implements AutoCloseable {
         .holds(CompactModel.network(run.architecture(), mask).stack());
   }
 
-  /** Such a run cuts until the model fits, so no model with more weights than the last one does. */
+  /**
+   * Whether the run prunes until the model fits a size limit. Then no model with more weights than
+   * the last one fits.
+   */
   private boolean cutsToSizeLimit() {
     return SizeLimit.of(run.definition()).isSet()
         && MaskPolicy.find(run.definition())
@@ -848,13 +890,13 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
-   * The round that validation has chosen; it may lack a test. Otherwise the best of the small
-   * models, unless one from before a cut is clearly better and no size limit forbids it. Empty if
-   * no round was evaluated.
+   * The trained round whose model to use. If validation chooses it, that round may lack a test
+   * score. Otherwise it is the {@link #bestSmallRound}, unless a larger model scores clearly higher
+   * and no size limit forbids it. Empty if no round was evaluated.
    */
   public Optional<RoundProgress> bestTrainedRound() {
     if (isChosenByValidation()) {
-      // Without test data, nobody has checked what the last round did.
+      // Without test data, the last model has no score at all, so take the last validated one.
       return validation
           .bestRound(lastClosedRound())
           .map(
@@ -891,12 +933,14 @@ public final class RunView implements AutoCloseable {
         .max(BY_SCORE);
   }
 
-  /** The round whose model all commands take: the best one, or else the last. */
+  /** The round whose model commands use by default: the best one, or else the last. */
   public int resultRound() {
     return bestRound().map(RoundProgress::round).orElse(lastClosedRound());
   }
 
-  /** Whether a round was chosen among several by its score, which is then a little too high. */
+  /**
+   * Whether a round was chosen among several by its test score, which then is slightly optimistic.
+   */
   public boolean isChosenByScore(int round) {
     return !isChosenByValidation()
         && round < run.trainingRounds()
@@ -908,14 +952,19 @@ public final class RunView implements AutoCloseable {
     return rounds().stream().filter(round -> round.verdict().isPresent()).toList();
   }
 
-  /** A round's model has the next mask, but is tested before that. Each lost unit matters. */
+  /**
+   * Whether a round's test score still describes its model. The test comes before the next mask is
+   * applied, so that mask must prune little. If it removes whole neurons or channels, it must
+   * remove none.
+   */
   private static boolean isAsTested(RoundProgress round) {
     double tested = round.verdict().orElseThrow().evaluated().getDensity();
     return tested <= round.mask().density() * (round.mask().cost().isPresent() ? 1 : LARGER);
   }
 
   private static Optional<RoundProgress> best(Stream<RoundProgress> tested) {
-    // A young model may rank well, and still give the wrong answers.
+    // An early model may have the best AUC but a poor accuracy, so a model with a better accuracy
+    // can replace it.
     return tested
         .sorted(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE.reversed()))
         .reduce(

@@ -14,15 +14,18 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Who is slow, and by how much. Times are the brokers', so they include the link, and private runs
- * have them, too.
+ * Finds the slow agents of a run, and how slow they are. It uses the brokers' timestamps, which
+ * include the time on the link, and exist in private runs, too.
  */
 final class SlowAgents {
 
   /** A slow agent takes this many times as long as the median. */
   private static final double FACTOR = 3;
 
-  /** A slow agent also takes this many seconds longer than the median. Less is noise. */
+  /**
+   * A slow agent also takes at least this many seconds longer than the median. Smaller delays are
+   * jitter.
+   */
   private static final double SECONDS = 2;
 
   private record Answer(int round, long at) {}
@@ -30,10 +33,13 @@ final class SlowAgents {
   private final TrainingPlan run;
   private final Map<Integer, Long> openedAt = new HashMap<>();
 
-  /** The newest of each agent. */
+  /** Each agent's newest report of a round. */
   private final Map<String, Answer> answers = new HashMap<>();
 
-  /** About agents whose newest update that counted had fewer steps. */
+  /**
+   * A phrase for each agent whose newest accepted update had fewer local steps than the run asks
+   * for.
+   */
   private final Map<String, String> shortened = new HashMap<>();
 
   private int shortenedUpdates;
@@ -52,7 +58,10 @@ final class SlowAgents {
     }
   }
 
-  /** An update of fewer steps claims less weight than the agent has declared. */
+  /**
+   * Detects shortened updates by their weight, which is lower than the one that the agent declared
+   * when it joined.
+   */
   void take(RoundClosed closed, Map<String, Agent> agents) {
     boolean bySamples = run.definition().getTraining().getWeights() == UpdateWeights.SAMPLES;
     for (Contributor one : closed.getContributors()) {
@@ -75,7 +84,7 @@ final class SlowAgents {
     return shortenedUpdates;
   }
 
-  /** What follows the name of each slow one of these agents. */
+  /** Returns a phrase for each slow agent among these, to be printed after its name. */
   SortedMap<String, String> of(Iterable<String> agents) {
     SortedMap<String, String> slow = new TreeMap<>();
     Map<String, Double> delays = new HashMap<>();

@@ -10,15 +10,24 @@ public final class TimeLeft {
 
   private static final int NEWEST_ROUNDS = 10;
 
-  /** Older rounds are not comparable: the mask or the machine's load has changed since. */
+  /**
+   * The most rounds in an estimate. Older ones are not comparable, because the mask or the
+   * machine's load has changed since.
+   */
   private static final int MAX_COMPARED = 50;
 
-  /** A round with a mask decision may take so many usual ones. */
+  /**
+   * A round may take this many times the usual time, as with a mask decision, before the run counts
+   * as stalled.
+   */
   private static final int SLOWEST = 4;
 
   private static final int GRACE_SECONDS = 10;
 
-  /** The first rounds may take fifty times as long as later ones, because programs are starting. */
+  /**
+   * The fewest rounds for an estimate. The first ones may take fifty times as long as later ones,
+   * because programs are starting.
+   */
   private static final int MIN_ROUNDS = 5;
 
   private TimeLeft() {}
@@ -32,7 +41,7 @@ public final class TimeLeft {
         .orElse(0);
   }
 
-  /** From when a run counts as standing still, unless another round opens. */
+  /** The time from which a run counts as stalled, unless another round opens before. */
   static Optional<Instant> stallsAt(RunView view) {
     double[] rounds = view.seconds();
     return view.newestRound()
@@ -46,7 +55,7 @@ public final class TimeLeft {
                         .plusSeconds((int) (GRACE_SECONDS + SLOWEST * usualSeconds(rounds))));
   }
 
-  /** Remaining seconds; empty until five rounds have closed, and while the run stands still. */
+  /** Remaining seconds; empty until five rounds have closed, and while the run is stalled. */
   public static OptionalDouble seconds(RunView view) {
     return seconds(view, Instant.now());
   }

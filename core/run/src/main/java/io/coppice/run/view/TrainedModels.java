@@ -9,7 +9,10 @@ import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
 import java.util.List;
 
-/** Turns the models in a log into ones that predict. */
+/**
+ * Combines the parameters from a log with their run's network and preprocessing, so that they can
+ * predict.
+ */
 public final class TrainedModels {
 
   private TrainedModels() {}
@@ -26,7 +29,7 @@ public final class TrainedModels {
     return of(run, model, known, String.join(" ", guarantee));
   }
 
-  /** Like the other method, for a run without a log. */
+  /** A model with explicit data settings and privacy guarantee, for a run that has no log. */
   public static TrainedModel of(TrainingPlan run, RunModel model, DataSpec data, String guarantee) {
     return new TrainedModel(
         run.id(),
@@ -41,7 +44,10 @@ public final class TrainedModels {
         run.logitOffsets());
   }
 
-  /** Without statistics, the class shares are only those of the operator's own samples. */
+  /**
+   * Whether the class shares were counted over all partners by a statistics run. Otherwise they
+   * describe only the operator's own samples.
+   */
   private static boolean hasCountedShares(EventLog log, TrainingPlan run) {
     if (run.dataSpec().columns().isEmpty() || run.dataSpec().shares().isEmpty()) {
       return false;
@@ -52,7 +58,7 @@ public final class TrainedModels {
         .anyMatch(plan -> plan.precedes(first) && log.state(plan).closedRounds() > 0);
   }
 
-  /** The model that {@code coppice result} takes, of a run with a closed round. */
+  /** The model that {@code coppice result} uses. The run must have a closed round. */
   public static RunModel best(EventLog log, RunView view) {
     return RunModels.after(view.resultRound(), log, view.run()).orElseThrow();
   }

@@ -1,2 +1,2 @@
-/** The live state of a run, for people. Terminal, page and JSON reports show it. */
+/** The live state of a run, as the terminal, the web page and JSON reports show it. */
 package io.coppice.run.view;

@@ -7,42 +7,53 @@ import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
 import java.util.Map;
 
 /**
- * Makes predicted numbers right on average. Clipped gradients lead to nearly the median, which is
- * far below the mean of costs or claims. All numbers here are in deviations of the target.
+ * Removes the bias of a regression model that was trained with DP-SGD. Clipped gradients make it
+ * predict nearly the median, which for costs or claims is far below the mean. All numbers here are
+ * in standard deviations of the target.
  */
 /*
- * Each calibration round measures the mean residual that is left, and moves the last layer by the
- * gain of a Kalman filter. So the rounds average their noise, and a coalition whose sums are mostly
- * noise changes little. The correction is part of the weights, so the audit and each partner's own
- * check cover it.
+ * Each calibration round measures the remaining mean residual, and corrects the last layer by that
+ * residual times the gain of a Kalman filter. So the noise averages out over the rounds, and the
+ * model changes little if the sums are mostly noise. The correction is part of the weights, so the
+ * audit and each partner's own check cover it.
  */
 final class BiasCorrection {
 
-  /** A lower limit would miss the largest amounts, and a higher one needs more noise. */
+  /**
+   * Residuals are clipped to this. A lower limit would miss the largest targets, and a higher one
+   * would amplify the noise.
+   */
   private static final double MAX_RESIDUAL = 20;
 
   private static final double MAX_OUTPUT = 3;
 
-  /** How a record's length is shared. The squares add up to less than 1. */
+  /**
+   * Weights of the sums other than the residual. The squares of all three add up to less than 1, so
+   * that a record's vector has a norm of at most 1.
+   */
   private static final double OF_OUTPUT = 0.7;
 
   private static final double OF_OTHERS = 0.5;
 
-  /** The expected square of the bias before the first measurement. */
+  /** The Kalman filter's prior: the expected squared bias before the first measurement. */
   private static final double PRIOR_VARIANCE = 0.25;
 
-  /** All rounds together stay within these limits, whatever a partner sends. */
+  /**
+   * Limits on the accumulated factor and offset of all rounds, so that a hostile partner cannot
+   * distort the model without bound.
+   */
   private static final double MIN_FACTOR = 0.5;
 
   private static final double MAX_FACTOR = 3;
   private static final double MAX_OFFSET = 1.5;
 
   /**
-   * The values that a checkpoint holds: the rounds so far, their factor minus 1, and their offset.
+   * The length of the state in a checkpoint: the number of calibration rounds so far, the
+   * accumulated factor minus 1, and the accumulated offset.
    */
   static final int STATE = 3;
 
-  /** The output that means the number 0. */
+  /** The standardised output that stands for a prediction of 0 in the target's own unit. */
   private final double zero;
 
   private final ParameterTensor weights;
@@ -60,8 +71,8 @@ final class BiasCorrection {
   }
 
   /**
-   * What a record adds. Most residuals are small, and leave nearly all of length 1 to the other
-   * sums.
+   * What one record adds to each sum, as a vector with a norm of at most 1. Most residuals are
+   * small, and leave nearly all of that norm to the other sums.
    */
   Map<Sum, Double> ofRecord(double output, double target) {
     double residual = Math.clamp((target - output) / MAX_RESIDUAL, -1, 1);
@@ -78,8 +89,9 @@ final class BiasCorrection {
   }
 
   /**
-   * Corrects a model in place. Amounts are multiplied, so that small ones stay small. The more
-   * predictions are negative, the more of the correction is added instead.
+   * Corrects a model's last layer in place. Positive predictions are scaled by a factor, so that
+   * small ones stay small. The more predictions are negative, the more the correction becomes an
+   * offset instead.
    *
    * @param state {@link #STATE} values, zeros at first; they are updated
    */

@@ -20,12 +20,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * DP-SGD without sampling: a round is one step along the clipped gradients of all privacy units. It
- * never refuses data for their values, because noise does not hide a refusal.
+ * DP-SGD without sampling: a round is one step along the clipped gradients of all privacy units,
+ * such as people. It never refuses data because of their values, since the noise would not hide
+ * that refusal.
  */
 public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
-  /** The default length to which a record's gradient is clipped. */
+  /**
+   * The default of {@code training.learning-rate}. Here that setting is the norm to which each
+   * record's gradient is clipped.
+   */
   public static final double LEARNING_RATE = 0.1;
 
   @Override
@@ -65,7 +69,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
     return false;
   }
 
-  /** Rejects what noise does not cover. */
+  /** Also rejects settings under which the noise would not give the promised privacy. */
   @Override
   public void check(TrainingPlan defined, Problems problems) {
     super.check(defined, problems);
@@ -82,7 +86,8 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
         "With privacy.epsilon, a second step would see the records before there is noise; leave"
             + " training.local-steps out.");
     checkSteps(run, problems);
-    // Versions that do not know epsilon stay away from a run with one sample per round.
+    // Older versions ignore epsilon, but refuse a private run with one sample per round. So a batch
+    // of 1 keeps them from taking part without noise.
     problems.expect(
         training.getBatchSize() == 1,
         Settings.BATCH,

@@ -3,7 +3,7 @@ package io.coppice.run.algorithm.dpsgd;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** The aggregate of a round that measures the model instead of training it. */
+/** The noisy sums of a round that validates or calibrates the model, instead of training it. */
 /*
  * All records add to the same few sums, which would soon exceed privacy.range. So each sum is
  * spread over many equal copies. That changes neither a record's norm nor the effect of the noise,
@@ -13,7 +13,9 @@ import java.util.Map;
  */
 final class Measurement {
 
-  /** In the order of the aggregate. {@link MeasuringWork} says what a record adds to each. */
+  /**
+   * The sums, in the order of the aggregate. {@link MeasuringWork} says what a record adds to each.
+   */
   enum Sum {
     ERROR,
     GUESSING_ERROR,
@@ -31,7 +33,7 @@ final class Measurement {
   private final double variance;
 
   /**
-   * @param aggregate {@code [SUMS, COPIES]}
+   * @param aggregate the copies of all sums, with the shape {@code [SUMS, COPIES]}
    */
   Measurement(float[] aggregate) {
     double squares = 0;
@@ -56,7 +58,10 @@ final class Measurement {
     return means.get(sum);
   }
 
-  /** The variance of the noise in each result of {@link #of}; 0 for a void round. */
+  /**
+   * The variance of the noise in each result of {@link #of}; 0 if the round's sum could not be
+   * unblinded, and counts as zero.
+   */
   double variance() {
     return variance;
   }

@@ -22,30 +22,36 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * An agent's part of a {@link Measurement}. A record is either held out and adds its error, or is a
- * training record and adds its residual. Both vectors have at most length 1, like a gradient, so
- * the round costs the same budget as any other.
+ * An agent's part of a {@link Measurement}. A held-out record adds its error, and a training record
+ * adds its residual. Either vector has a norm of at most 1, like a clipped gradient, so the round
+ * costs the same privacy budget as a training round.
  */
 final class MeasuringWork {
 
-  /** The length of a record's two errors, of model and guess, that counts as 1. */
+  /**
+   * A record's two errors, of the model and of the guessing baseline, are divided by this before
+   * they are clipped to norm 1.
+   */
   private static final double ERROR_LENGTH = 2;
 
   private static final double MAX_GUESSING_ERROR = 1.5;
   private static final double MAX_GAIN = 4;
 
-  /** The largest {@link #errorUnit}. It costs a factor of about five in precision. */
+  /** The largest {@link #errorUnit}. At this value, the score is about five times less precise. */
   private static final double MAX_ERROR_UNIT = 16;
 
-  /** A target whose mean is nearer to 0 than this many deviations is no amount, but centred. */
+  /**
+   * If a target's mean is within this many standard deviations of 0, it is taken for a centred
+   * quantity, not an amount such as a cost.
+   */
   private static final double MIN_MEAN_OF_AMOUNTS = 0.05;
 
-  /** The error of an answer that is no number. */
+  /** The largest error, which a NaN prediction also gets. */
   private static final double ERROR_CAP = 1e6;
 
   /**
-   * Length 1 as a whole number. In a sum of floats, one record could change how the others are
-   * rounded.
+   * The fixed-point value of 1. Sums are integers, because in a sum of floats one record could
+   * change how the others are rounded.
    */
   private static final double ONE = 0x1p30;
 
@@ -78,8 +84,8 @@ final class MeasuringWork {
     for (int i = 0; i < errors.length; i++) {
       errors[i] /= unit;
       guessing[i] /= unit;
-      // Separate caps would hide what the model gains on rare large amounts. So the gain has a
-      // wider one.
+      // Capping both errors separately would hide what the model gains on rare, large targets. So
+      // their difference is scaled down instead, with a wider limit.
       double baseline = Math.min(guessing[i], MAX_GUESSING_ERROR);
       double gain = (guessing[i] - errors[i]) * Math.min(1, MAX_GAIN / guessing[i]);
       add(
@@ -92,8 +98,9 @@ final class MeasuringWork {
   }
 
   /**
-   * Widens the caps for amounts whose deviation exceeds their mean, such as costs. A few people
-   * have most of such a total, so narrow caps would favour a model that predicts far too little.
+   * The divisor of all errors, which widens the caps for targets whose standard deviation exceeds
+   * their mean, such as costs. A few people account for most of such a total, so narrow caps would
+   * favour a model that predicts far too little.
    */
   private static double errorUnit(Target target) {
     double mean = Math.abs(target.mean()) / target.deviation();
@@ -116,7 +123,8 @@ final class MeasuringWork {
   }
 
   /**
-   * Clips a record's vector to length 1. One that is not finite, as without a label, adds nothing.
+   * Clips a record's vector to norm 1, and adds it to the sums. A vector that is not finite, as for
+   * a record without a label, adds nothing.
    */
   private void add(Map<Sum, Double> record) {
     double length = length(record.values());
@@ -131,9 +139,10 @@ final class MeasuringWork {
   }
 
   /**
-   * Sums beyond {@code privacy.range} shrink together, so their ratios stay. That is a projection
-   * onto a ball, which never moves two vectors apart. Rounding may, by one unit in each value, so a
-   * record gets that much less than the sensitivity.
+   * Spreads each sum over its copies, and scales them to the round's sensitivity. If they would
+   * exceed {@code privacy.range}, all shrink by one factor, which keeps their ratios. That
+   * projection onto a ball cannot raise the sensitivity. Rounding can, by one unit per value, so
+   * the scale leaves room for it.
    */
   private float[] copies() {
     double ofRecord =

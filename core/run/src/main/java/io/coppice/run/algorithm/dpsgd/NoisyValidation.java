@@ -7,14 +7,14 @@ import io.coppice.schemas.Validity;
 import java.util.Optional;
 
 /**
- * Averages the validation rounds of a run. Checkpoints lack it, so a reader that starts among those
- * rounds gets a less certain score.
+ * Averages the noisy sums of a run's validation rounds into one score. Checkpoints do not store
+ * these totals, so a reader that starts between those rounds gets a less certain score.
  */
 final class NoisyValidation {
 
   /**
-   * The most that one record adds to a copy in an aggregate, which is a mean over at least the
-   * quorum.
+   * The most that one record adds to one copy of a sum. The aggregate is a mean over at least a
+   * quorum of partners.
    */
   private final double ofRecord;
 
@@ -38,8 +38,8 @@ final class NoisyValidation {
   }
 
   /**
-   * Empty before the first sum that is not void. The standard error is that of a ratio, by the
-   * delta method.
+   * The model's error divided by that of guessing; empty until a round has given a usable sum. The
+   * standard error of this ratio comes from the delta method.
    */
   Optional<RoundValidated> score(int round) {
     if (variance == 0) {
@@ -47,7 +47,8 @@ final class NoisyValidation {
     }
     double baseline = Math.max(guessing, Math.sqrt(variance));
     double error = Math.max(0, errors / baseline);
-    // All rounds have the same records. A value from 0 to 1 has a variance of at most its mean.
+    // Sampling variance. All rounds score the same records, so more rounds do not reduce it. A
+    // value from 0 to 1 has a variance of at most its mean.
     double sampling = rounds * ofRecord * baseline * error;
     return Optional.of(
         new RoundValidated(

@@ -9,14 +9,14 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * Adam with one second moment for all parameters. So steps do not depend on the number of people,
- * which nobody knows, and weights that get nothing but noise move less than the others.
+ * A variant of Adam in which all parameters share one second moment. So the step size does not
+ * depend on the number of people, which is secret. And weights whose gradients are only noise move
+ * less than the others.
  */
 /*
- * Steps shrink to nothing in the second half of a run. That cancels noise as well as a mean of the
- * last models does, and each round's model stays the one that the next round trains.
- *
- * All readers must get the same bits, so docs/log-format.md#steps-of-the-model fixes the arithmetic.
+ * The step size falls linearly towards zero in the second half of a run. That cancels noise as well
+ * as averaging the last models would, and needs no second model beside the one that is trained. All
+ * readers must get the same bits, so docs/log-format.md#steps-of-the-model fixes the arithmetic.
  */
 final class NormalisedSteps implements ServerStep {
 
@@ -25,7 +25,10 @@ final class NormalisedSteps implements ServerStep {
   /** In layout order; 0 for pruned parameters. */
   private final float[] momentum;
 
-  /** The fading mean square of the aggregates' values; 0 before the first. */
+  /**
+   * The shared second moment: a moving average of the aggregates' mean square. It is 0 before the
+   * first aggregate.
+   */
   private float square;
 
   private boolean isFresh = true;
@@ -56,7 +59,7 @@ final class NormalisedSteps implements ServerStep {
     for (double value : mean) {
       squares += value * value;
     }
-    if (squares == 0) { // a void sum
+    if (squares == 0) { // the sum could not be unblinded, and counts as zero
       return after;
     }
     double now = squares / mean.length;
@@ -101,8 +104,8 @@ final class NormalisedSteps implements ServerStep {
   }
 
   /**
-   * The checkpoint has the same length as Adam's, but the second moment and the correction come
-   * first.
+   * Has the length of Adam's checkpoint, three values per parameter. Its last third holds only the
+   * shared second moment and the state of the bias correction.
    */
   @Override
   public float[] checkpoint(float[] parameters, Mask mask) {

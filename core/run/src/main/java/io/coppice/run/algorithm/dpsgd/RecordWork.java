@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The update of a run with differential privacy. It has nothing but the sum that the noise
- * protects.
+ * Computes an agent's update for DP-SGD. The update holds only the sum of clipped gradients,
+ * because the noise would not protect other figures, such as the loss.
  */
 final class RecordWork {
 

@@ -18,9 +18,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * DP-SGD for small networks on tables. Gradients get a length that keeps probabilities calibrated
- * ({@link ClippedGradientSum#byError}), and the server takes {@link NormalisedSteps}. The last
- * rounds may be a {@link Measurement} instead.
+ * DP-SGD for small networks on tables. Gradients are scaled in a way that keeps the predicted
+ * probabilities calibrated ({@link ClippedGradientSum#byError}), and the server takes {@link
+ * NormalisedSteps}. The last rounds may validate or calibrate the model instead of training it; see
+ * {@link Measurement}.
  */
 public final class TableDpSgd extends DpSgd {
 
@@ -84,7 +85,7 @@ public final class TableDpSgd extends DpSgd {
   }
 
   /**
-   * Whether a run may have rounds of calibration. Validation also needs column names, by which
+   * Whether a run may have calibration rounds. Validation rounds also need column names, by which
    * partners recognise their held-out rows.
    */
   public static boolean canMeasure(TrainingPlan run) {
@@ -94,7 +95,10 @@ public final class TableDpSgd extends DpSgd {
         && run.layout().size() > BiasCorrection.STATE;
   }
 
-  /** The rounds that follow both the first step and the last mask decision. */
+  /**
+   * How many of the last rounds may validate or calibrate. They must follow round 0 and the last
+   * mask decision.
+   */
   public static int maxMeasuringRounds(TrainingPlan run) {
     return run.lastRound() - (run.decisions().count() == 0 ? 0 : run.decisions().last());
   }

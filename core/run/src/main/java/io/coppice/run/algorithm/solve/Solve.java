@@ -47,20 +47,24 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /**
- * Fits a pretrained network to images without a gradient. One round of exact sums cuts channels, if
- * the policy is {@link Surgeon}. The last round solves the head.
+ * Fits a pretrained network to images without gradients. If the policy is {@link Surgeon}, a first
+ * round of exact sums prunes channels. The last round computes the classification head in closed
+ * form.
  */
 public final class Solve extends NetworkAlgorithm {
 
   public static final String NAME = "solve";
 
-  /** The way on for those who need gradient steps. */
+  /** Ends error messages, for users whose settings need gradient steps. */
   public static final String OTHERWISE = "--model lenet5 trains a network from scratch instead.";
 
-  /** The value of the number 1 in a sum. */
+  /** Sums are fixed-point numbers, and this is the value of their last bit. */
   private static final double UNIT = 0x1p-20;
 
-  /** After so many images, an agent gives its processor to others, and reads the log. */
+  /**
+   * After so many images, an agent yields its processor, and checks that the round still wants its
+   * update.
+   */
   private static final int CHUNK = 200;
 
   @Override
@@ -110,7 +114,7 @@ public final class Solve extends NetworkAlgorithm {
         : new LinearDiscriminant(stack);
   }
 
-  /** What the cut may leave. */
+  /** The largest size that the network may have after its channels are pruned. */
   private static NetworkSize limit(TrainingPlan run) {
 
     return SizeLimit.of(run.definition()).isSet()
@@ -153,7 +157,8 @@ public final class Solve extends NetworkAlgorithm {
         Settings.ALGORITHM,
         "Algorithm solve takes no gradient steps; leave out training, model.loss and cost.");
     try {
-      // The sums of a network's raw inputs would be pictures, or cross tables of people.
+      // Without convolutions before the head, the sums would be of raw inputs. They would show
+      // pictures, or cross-tabulations of people.
       checkArgument(
           !ImportedNetwork.isBuiltIn(run)
               && defined.hasLayers()
@@ -188,13 +193,16 @@ public final class Solve extends NetworkAlgorithm {
         .toList();
   }
 
-  /** A large partner has large sums, so none is an outlier. */
+  /** No update is rejected as an outlier, because a partner with many images has large sums. */
   @Override
   public UpdateLimits limits(TrainingPlan run) {
     return new UpdateLimits(1, Double.POSITIVE_INFINITY, Double.POSITIVE_INFINITY, false);
   }
 
-  /** A new head means nothing until it is solved. */
+  /**
+   * Only the last round gives a usable head. The initial model has one only if it comes from an
+   * earlier run.
+   */
   @Override
   public boolean predictsAfter(TrainingPlan run, int round) {
     return round == run.lastRound() || (round < 0 && run.continuesFrom().isPresent());
@@ -230,7 +238,10 @@ public final class Solve extends NetworkAlgorithm {
     return new Values.Sum(Arrays.stream(sums).mapToLong(sum -> Math.round(sum / UNIT)).toArray());
   }
 
-  /** Impossible sums change nothing. An exception would stop every reader of the run for good. */
+  /**
+   * Sums that have no finite solution leave the model unchanged. An exception would stop every
+   * reader of the run for good.
+   */
   @Override
   public ServerStep server(TrainingPlan run) {
     return (round, total, mask, before) -> {
@@ -261,7 +272,7 @@ public final class Solve extends NetworkAlgorithm {
           new LinearDiscriminant(run.architecture().stack())
               .known(numbers(sum), model.mask().appliedTo(model.parameters())));
     } catch (ArithmeticException e) {
-      return Optional.empty(); // impossible sums
+      return Optional.empty(); // no real images give such sums
     }
   }
 

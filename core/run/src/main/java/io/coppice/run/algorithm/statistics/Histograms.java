@@ -18,25 +18,33 @@ import java.util.function.Function;
 import java.util.function.IntConsumer;
 
 /**
- * One round of {@link TableHistograms}, from which a table's preprocessing follows. A private run
- * adds noise, and an open run counts exactly.
+ * One round that sums the partners' {@link TableHistograms}, from which a table's preprocessing is
+ * derived. A private run adds noise, and an open run counts exactly.
  */
 public final class Histograms extends SumAlgorithm {
 
   public static final String NAME = "histograms";
 
-  /** Their part of the mu squared that statistics and training spend together. */
+  /**
+   * The histograms' share of the privacy cost (mu squared) that they and the training spend
+   * together.
+   */
   public static final double SHARE = 0.1;
 
-  /** Leaves room in an id for the suffix and a number. */
+  /**
+   * Shortens the training run's id, to leave room for the suffix {@code -statistics} and a number.
+   */
   private static final int MAX_STEM_CHARS = 48;
 
-  /** The id of the histograms before a training run. Further attempts add a number. */
+  /** The id of the histogram run that precedes a training run. Further attempts append a number. */
   public static String idBefore(String training) {
     return training.substring(0, Math.min(training.length(), MAX_STEM_CHARS)) + "-statistics";
   }
 
-  /** The mu squared of the training that follows histograms with this one. */
+  /**
+   * The privacy cost of the training, given that of its histograms. Both are mu squared of Gaussian
+   * differential privacy.
+   */
   public static double ofTraining(double muSquared) {
     return muSquared * (1 - SHARE) / SHARE;
   }
@@ -112,7 +120,8 @@ public final class Histograms extends SumAlgorithm {
   }
 
   /**
-   * Without noise in training, machines get no protection. A few of them would drown in the noise.
+   * Protects single rows instead of groups if the groups are not people, such as machines, and the
+   * training has no noise. With only a few groups, the noise would drown the counts.
    */
   @Override
   protected int[][] units(TrainingPlan run, Dataset data) {
@@ -131,14 +140,14 @@ public final class Histograms extends SumAlgorithm {
         .strip();
   }
 
-  /** How many were counted, such as {@code about 1,200 people}. */
+  /** The amount of data that was counted, such as {@code about 1,200 people}. */
   public static String size(TrainingPlan run, TableHistograms.Result found) {
     return run.isPrivate()
         ? "about %s people".formatted(Figures.count(found.people()))
         : Figures.count(found.rows(), "row");
   }
 
-  /** The result of a run, from the total of its round. */
+  /** Decodes the histograms from the sum of the run's only round, allowing for its noise. */
   public static TableHistograms.Result read(TrainingPlan run, List<long[]> totals) {
     if (!run.isPrivate()) {
       return histograms(run.definition()).read(totals.getFirst(), 0, 0);
