@@ -26,13 +26,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Trains boosted trees and a network on a partner's rows, and weighs them against the common model
- * on rows that it holds out. That is stacking with weights that are not negative (Breiman, "Stacked
- * Regressions", 1996).
+ * Builds a partner's personal model for a table. It trains boosted trees and a network on the
+ * partner's rows, and then weights them and the federated ("common") model by their error on
+ * held-out rows. That is stacking with non-negative weights (Breiman, "Stacked Regressions", 1996).
  */
 public final class Blender {
 
-  /** The limit of trees grows with the rows, between these bounds. Early stopping takes fewer. */
+  /**
+   * The largest number of trees grows with the number of rows, between these bounds. Early stopping
+   * may end with fewer.
+   */
   private static final int LOWEST_TREE_LIMIT = 300;
 
   private static final int HIGHEST_TREE_LIMIT = 1500;
@@ -46,30 +49,40 @@ public final class Blender {
   private static final List<Integer> STEPS = List.of(100, 400, 1600);
   private static final int BATCH = 32;
 
-  /** On fewer rows, a network that has begun to overfit rarely recovers with more steps. */
+  /**
+   * With fewer rows than this, the search stops at the first longer training that is worse, because
+   * an overfitted network rarely recovers.
+   */
   private static final int FEW_ROWS = 120;
 
   /** Steps between two changes of the learning rate. */
   private static final int STAGE = 10;
 
-  /** Weights are multiples of 1 / this. */
+  /** The members' weights are searched on a grid, in steps of {@code 1 / GRID}. */
   private static final int GRID = 20;
 
-  /** Pulls the weights towards equal ones, about as strongly as this many rows would. */
+  /**
+   * The strength of the prior that pulls the members' weights towards equal ones, in rows of
+   * evidence.
+   */
   private static final double PRIOR_ROWS = 10;
 
   /**
-   * Blends of the same members.
+   * Differently weighted blends of the same trees and networks.
    *
    * @param alone gives the common model no weight, so it is the best that the partner can do alone
-   * @param together fits the device; it may be the common model alone
-   * @param unlimited what {@code together} would be on any device; empty if that fits
+   * @param together includes the common model, and fits the device's size limit; it may be the
+   *     common model alone
+   * @param unlimited what {@code together} would be without a size limit; empty if that blend fits
+   *     anyway
    */
   public record Blends(Blend alone, Blend together, Optional<Blend> unlimited) {}
 
   /**
-   * @param trial has not trained on the held-out rows, although they chose its weights and sizes
-   * @param onAll has trained on all rows
+   * The blends from two trainings of the members.
+   *
+   * @param trial trained without the held-out rows, although those chose its weights and sizes
+   * @param onAll trained again on all rows
    */
   public record Result(Blends trial, Blends onAll) {}
 
@@ -80,8 +93,8 @@ public final class Blender {
   private final Runnable pause;
 
   /**
-   * @param common a model that {@link #canBlend}
-   * @param pause called between steps; it may wait for more urgent work
+   * @param common the federated model; {@link #canBlend} must accept it
+   * @param pause called between steps; it may block while more urgent work runs
    */
   public Blender(TrainedModel common, Runnable pause) {
     this.common = common;
@@ -91,7 +104,10 @@ public final class Blender {
     this.pause = pause;
   }
 
-  /** Whether a model is one of Coppice's own networks, for single rows and exclusive classes. */
+  /**
+   * Whether a model can be blended. It must be a built-in network that predicts from single rows of
+   * a table, either a number or one of several exclusive classes.
+   */
   public static boolean canBlend(TrainedModel model) {
     return !model.data().columns().isEmpty()
         && model.architecture().stack().input().size() == model.data().inputs()
@@ -99,7 +115,10 @@ public final class Blender {
         && model.loss() != Loss.BCE_WITH_LOGITS;
   }
 
-  /** The inputs that rise with a number form a group. Each indicator is a group of its own. */
+  /**
+   * Groups the network's inputs by column. All ramps of a numeric column form one group, and each
+   * 0/1 indicator is a group of its own.
+   */
   private static List<int[]> columns(List<Feature> features) {
     List<int[]> groups = new ArrayList<>();
     int first = 0;
@@ -119,11 +138,11 @@ public final class Blender {
   }
 
   /**
-   * Trains and weighs the members. All rows are inputs of the common network, without class
-   * weights.
+   * Trains the trees and the network, and finds the members' weights. All rows must be preprocessed
+   * for the common network, without class weights.
    *
    * @param all the rows of {@code train} and {@code heldOut}; neither may be empty
-   * @param fits whether the device holds the common model with a blend
+   * @param fits whether the common model and a blend together fit the device
    */
   public Result fit(Dataset train, Dataset heldOut, Dataset all, Predicate<Blend> fits) {
     BoostedTrees trees = searchTrees(train, heldOut);
@@ -156,7 +175,10 @@ public final class Blender {
         trial.blends(alone, fitting, together), onAll.blends(alone, fitting, together));
   }
 
-  /** The weights of a blend with its first {@code trees}, and its error on held-out rows. */
+  /**
+   * The members' weights for a blend of the first {@code trees} trees, and its squared error on
+   * held-out rows.
+   */
   private record Mix(Weights weights, int trees, double error) {}
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -179,7 +201,10 @@ public final class Blender {
     }
   }
 
-  /** A binary search. Later trees only correct the earlier ones, so they go first. */
+  /**
+   * Finds by binary search how many trees fit the device. The last trees are dropped first, because
+   * they only correct the earlier ones.
+   */
   private static int mostTrees(Members members, boolean hasNetwork, Predicate<Blend> fits) {
     Weights weights = hasNetwork ? new Weights(0.5, 0.5, 0) : new Weights(1, 0, 0);
     int low = 0;
@@ -215,11 +240,13 @@ public final class Blender {
     return booster.first(1 + best);
   }
 
-  /** A trained network, with its answers and its error on held-out rows. */
+  /** A trained network, with its predictions and its squared error on held-out rows. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Candidate(int steps, float[] parameters, double[] answers, double error) {}
 
-  /** Trains a network for each number of {@link #STEPS}, with early stopping on small tables. */
+  /**
+   * Trains a network for each number of {@link #STEPS}, and returns the best on the held-out rows.
+   */
   private Candidate searchNetwork(Dataset train, Dataset heldOut) {
     double[] truth = truth(heldOut);
     Candidate best = null;
@@ -260,8 +287,8 @@ public final class Blender {
   }
 
   /**
-   * The weights with the lowest squared error, plus a penalty for unequal ones. Members without
-   * answers get none.
+   * Finds the members' weights with the lowest squared error, plus a penalty for unequal weights. A
+   * member whose predictions are empty gets weight 0.
    *
    * @param size how many of the trees to use
    */
@@ -314,7 +341,8 @@ public final class Blender {
     return mean;
   }
 
-  // Answers and truth are [row, output]: probabilities and one-hot classes, or scaled numbers.
+  // Predictions ("answers") and truth have the shape [row, output]. They are probabilities and
+  // one-hot classes, or standardised numbers.
 
   private static double error(double[] truth, double[] answers) {
     return IntStream.range(0, truth.length)
@@ -322,7 +350,10 @@ public final class Blender {
         .sum();
   }
 
-  /** For classes, the cross-entropy. One confident mistake must not outweigh all other rows. */
+  /**
+   * The loss for early stopping: squared error, or cross-entropy for classes. The added 1e-3 keeps
+   * one confident mistake from outweighing all other rows.
+   */
   private double loss(double[] truth, double[] answers) {
     return outputs == 1
         ? error(truth, answers)
@@ -345,7 +376,7 @@ public final class Blender {
     return cells;
   }
 
-  /** Adds the trees' leaves to the logits of each row, and returns these. */
+  /** Adds the trees' outputs to each row's logits in place, and returns the logits. */
   private float[] logits(BoostedTrees trees, float[] cells, float[] logits) {
     int inputs = network.stack().input().size();
     for (int row = 0; row < logits.length / outputs; row++) {

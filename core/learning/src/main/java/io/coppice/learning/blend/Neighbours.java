@@ -8,35 +8,42 @@ import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
 /**
- * Finds hidden groups of rows, such as the readings of one machine. Random held-out rows then have
- * near copies among the training rows, so they favour a model that learns rows by heart.
+ * Detects undeclared groups of consecutive rows, such as the readings of one machine. Randomly
+ * held-out rows would then have near copies among the training rows, and so favour a model that
+ * memorises rows.
  */
 public final class Neighbours {
 
-  /** The correlation of a column with itself, one row later, from which neighbours are alike. */
+  /** The lag-1 autocorrelation from which a column counts as changing slowly. */
   private static final double ALIKE = 0.25;
 
-  /** A column with fewer distinct values is no measurement. */
+  /** A column needs more distinct values than this to count as a continuous measurement. */
   private static final int MIN_VALUES = 20;
 
   private static final int MAX_ROWS = 5000;
 
-  /** Enough blocks that a file sorted by its label has most classes in both parts. */
+  /**
+   * Enough blocks that a file sorted by its label has most classes among both the training rows and
+   * the held-out rows.
+   */
   private static final int BLOCKS = 25;
 
   private Neighbours() {}
 
-  /** Chooses a fifth of so many rows in a few unbroken blocks, so that neighbours stay together. */
+  /**
+   * Holds out a fifth of the rows in a few contiguous blocks, so that neighbours stay together. The
+   * result tests a row's index.
+   */
   public static IntPredicate heldOutBlocks(int rows) {
     return row -> (long) row * BLOCKS / rows % 5 == 2;
   }
 
   /**
-   * Whether most measurements change slowly from row to row, although no column names people or
-   * times.
+   * Whether most continuous columns change slowly from row to row. False if the table declares
+   * people or times, because the split then respects those.
    *
-   * @param rows single rows as inputs of a network, in the order of their file
-   * @param columns how their cells became those inputs
+   * @param rows preprocessed single rows, in the order of their file
+   * @param columns the features that turned the cells into inputs
    */
   public static boolean areAlike(Dataset rows, List<Feature> columns) {
     int size = Math.min(rows.size(), MAX_ROWS);
@@ -51,7 +58,8 @@ public final class Neighbours {
       rows.copySample(i, inputs, 0);
       for (int c = 0, input = 0; c < widths.length; c++) {
         for (int end = input + widths[c]; input < end; input++) {
-          values[c][i] += inputs[input]; // rises with a number, and is constant for a category
+          // This sum rises with a number, and is constant for a category.
+          values[c][i] += inputs[input];
         }
       }
     }
@@ -65,7 +73,10 @@ public final class Neighbours {
     return slow > 1 && 2 * slow > measured.size(); // one column may just be sorted
   }
 
-  /** Von Neumann's ratio within the classes, because a file may be sorted by its label. */
+  /**
+   * Tests for autocorrelation by von Neumann's ratio. It first subtracts each class's mean, because
+   * a file may be sorted by its label.
+   */
   private static boolean changesSlowly(double[] values, int[] labels) {
     int classes = Arrays.stream(labels).max().orElse(0) + 1;
     double[] sums = new double[classes];

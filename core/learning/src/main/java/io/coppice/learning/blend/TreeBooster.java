@@ -22,7 +22,10 @@ final class TreeBooster {
   private static final int MIN_LEAF_ROWS = 5;
   private static final int MAX_CANDIDATES = 32;
 
-  /** The distinct values of an input are put into this many bins, so that a byte holds a cell. */
+  /**
+   * The distinct values of an input are put into this many bins, so that a bin's index fits into a
+   * byte.
+   */
   private static final int BINS = 256;
 
   /** Rows whose input lies in this bin or a lower one take the first child. */
@@ -32,7 +35,7 @@ final class TreeBooster {
   private final int outputs;
   private final float[] targets;
 
-  /** {@code [input][row]}, unsigned. */
+  /** {@code [input][row]}: the bin of each value, as an unsigned byte. */
   private final byte[][] bins;
 
   /** {@code [input][bin]}: the threshold between a bin and the next. */
@@ -49,11 +52,12 @@ final class TreeBooster {
   private final SplittableRandom random = new SplittableRandom(0);
 
   /**
-   * Starts with one tree without splits, which answers the mean or the shares of the classes.
+   * Starts with one tree without splits, which predicts the target's mean or the classes' shares.
    *
-   * @param rows as inputs of a network; at least one
-   * @param columns groups of inputs; a node draws groups, so that a number's ramps count once
-   * @param outputs the number of classes, or 1 for a number
+   * @param rows preprocessed as for the network; at least one
+   * @param columns the indexes of each column's inputs. A split first draws a column, so that
+   *     columns with many inputs are not favoured
+   * @param outputs the number of classes, or 1 for regression
    */
   TreeBooster(Dataset rows, List<int[]> columns, int outputs) {
     this.columns = columns;
@@ -110,7 +114,7 @@ final class TreeBooster {
     return new BoostedTrees(new int[SLOTS], thresholds, new float[SLOTS * outputs]);
   }
 
-  /** Adds a tree that fits what the others have left, and returns it. */
+  /** Adds a tree that fits the residuals of the earlier ones, and returns it. */
   BoostedTrees grow() {
     for (int i = 0; i < targets.length; i++) {
       if (outputs == 1) {
@@ -135,7 +139,7 @@ final class TreeBooster {
     if (node >= SLOTS) {
       double[] residual = sum(residuals, rows);
       double[] curvature = sum(curvatures, rows);
-      // Two classes have two logits, which move apart.
+      // With two classes, both logits move in opposite directions, which would double the step.
       double rate = outputs == 2 ? RATE / 2 : RATE;
       for (int c = 0; c < outputs; c++) {
         tree.leaves()[(node - SLOTS) * outputs + c] =
@@ -241,7 +245,7 @@ final class TreeBooster {
     return gain;
   }
 
-  /** Returns the first trees as one sum. */
+  /** Returns the first {@code count} trees as one ensemble. */
   BoostedTrees first(int count) {
     int[] inputs = new int[count * SLOTS];
     float[] thresholds = new float[inputs.length];

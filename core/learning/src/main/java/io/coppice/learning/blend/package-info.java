@@ -1,5 +1,5 @@
 /**
- * Trains a partner's own models of a table, and blends them with the common model. Nothing here
- * reaches the log.
+ * Trains a partner's private models on its table, and blends them with the federated model. Nothing
+ * here reaches the log.
  */
 package io.coppice.learning.blend;

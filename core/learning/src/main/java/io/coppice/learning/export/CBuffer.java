@@ -1,16 +1,16 @@
 package io.coppice.learning.export;
 
 /**
- * Places the values of all layers in the one buffer of a {@link CFile}. A layer reads from one side
- * of the buffer, and writes to the other. Values that a residual block needs later are held at
- * their side, like on a stack. All sizes are in floats.
+ * Plans where each layer's activations lie in the single buffer of a {@link CFile}. A layer reads
+ * from one end of the buffer, and writes to the other. Values that a residual block needs later
+ * stay at their end, as on a stack. All sizes are in floats.
  */
 final class CBuffer {
 
   /**
-   * The place of a layer's values. Its text is their address in C.
+   * The place of a layer's values. {@link #toString} gives their address as a C expression.
    *
-   * @param offset the distance from its side of the buffer
+   * @param offset the distance from the start of the buffer, or from its end if {@code isAtEnd}
    */
   record Slot(boolean isAtEnd, long offset, int size) {
     private int side() {
@@ -23,7 +23,7 @@ final class CBuffer {
     }
   }
 
-  /** What is held at the start of the buffer, and at its end. */
+  /** How many floats are reserved for later use at the start of the buffer, and at its end. */
   private final long[] held = new long[2];
 
   private Slot current;
@@ -55,13 +55,13 @@ final class CBuffer {
     held[slot.side()] = slot.offset + slot.size;
   }
 
-  /** Releases the values that were held last at their side, and makes them current. */
+  /** Releases the slot that was reserved last at its end of the buffer, and makes it current. */
   void resume(Slot slot) {
     held[slot.side()] = slot.offset;
     current = slot;
   }
 
-  /** The size that the buffer needs. */
+  /** The size that the buffer needs, in floats. */
   long peak() {
     return peak;
   }

@@ -29,8 +29,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A model as one C function that needs no library and no heap (docs/model-files.md). The file has
- * the constants, the functions of {@code layers.c} that it calls, and a call for each layer.
+ * Exports a model as one C function that needs no library and no heap (docs/model-files.md). The
+ * file has the constants, the functions of {@code layers.c} that it needs, and a call for each
+ * layer.
  */
 public final class CFile {
 
@@ -42,15 +43,18 @@ public final class CFile {
 
   private final TrainedModel model;
 
-  /** Pruned weights are 0. */
+  /** All parameters in layout order, with 0 for pruned weights. */
   private final float[] parameters;
 
-  /** Writes each constant. Many callers need only the sizes, so the text is made late. */
+  /**
+   * Each entry writes one constant array. The text is generated lazily, because many callers need
+   * only the sizes.
+   */
   private final List<Consumer<StringBuilder>> constants = new ArrayList<>();
 
   private final StringBuilder calls = new StringBuilder();
 
-  /** What each part of the input means. */
+  /** Describes each column or channel of the input, for the file's header comment. */
   private final List<String> inputs = new ArrayList<>();
 
   private long constantBytes;
@@ -58,10 +62,10 @@ public final class CFile {
   private final CBuffer ram;
 
   /**
-   * Translates a model, and stores its weights in its precision.
+   * Translates a model to C. The weights keep the model's precision.
    *
-   * @throws IllegalArgumentException if there is no C code for a layer, or a parameter is not a
-   *     number, or the model is a blend
+   * @throws IllegalArgumentException if there is no C code for a layer, or a parameter is not
+   *     finite, or the model is a blend
    */
   public CFile(TrainedModel model) {
     if (model.blend().isPresent()) {
@@ -85,12 +89,12 @@ public final class CFile {
         model.data().classes().stream().mapToInt(c -> c.getBytes(UTF_8).length + 5).sum();
   }
 
-  /** Flash for weights and other constants, without code. */
+  /** The bytes of flash memory for weights and other constants, without the code. */
   public long constantBytes() {
     return constantBytes;
   }
 
-  /** The RAM for the function's buffer, input and output, without the stack. */
+  /** The bytes of RAM for the function's buffer, input and output, without the stack. */
   public long ramBytes() {
     return Float.BYTES * (ram.peak() + inputSize() + model.architecture().classes());
   }
@@ -102,7 +106,7 @@ public final class CFile {
   /**
    * The source code.
    *
-   * @param name the start of the names that other files see; a C identifier
+   * @param name the prefix of the exported names, such as {@code NAME_predict}; a C identifier
    */
   public String text(String name) {
     List<String> classes = model.data().classes();
@@ -157,7 +161,10 @@ public final class CFile {
             calls);
   }
 
-  /** Compilers warn of functions that nobody calls. In the file, each stands before its callers. */
+  /**
+   * Copies only the needed functions of {@code layers.c}, because compilers warn of unused ones.
+   * Each is defined before its callers there, so one backward pass finds them all.
+   */
   private String functions() {
     StringBuilder needed = new StringBuilder();
     for (String part :
@@ -201,7 +208,10 @@ public final class CFile {
     call("cp_prepare", "input", ram.current(), columns.size(), in.positions(), table);
   }
 
-  /** A {@code cp_column} that reads the next part of the caller's input. */
+  /**
+   * The initialiser of a {@code cp_column}, the C struct that says how one network input is
+   * computed from the caller's next column or channel.
+   */
   private String entry(Feature.Input i) {
     return group(
         inputs.size(),
@@ -268,7 +278,10 @@ public final class CFile {
             .formatted(model.architecture().network(), layer));
   }
 
-  /** The input waits while the body runs, and the body's result while the shortcut runs. */
+  /**
+   * Emits a residual block. Its input stays reserved while the body runs, and the body's result
+   * while the shortcut runs.
+   */
   private void residual(List<LayerStack> branches) {
     CBuffer.Slot input = writable();
     ram.hold(input);
@@ -333,7 +346,10 @@ public final class CFile {
         padded);
   }
 
-  /** Factors and shifts by channel; null for none. */
+  /**
+   * Emits a call that multiplies and shifts each channel. Either function may be null to skip that
+   * part.
+   */
   private void scale(Shape shape, IntToDoubleFunction factors, IntToDoubleFunction shifts) {
     int count = shape.channels();
     call(
@@ -406,7 +422,10 @@ public final class CFile {
     }
   }
 
-  /** Names come from anybody. Escaped like this, they can end neither a string nor a comment. */
+  /**
+   * Escapes a text for C. Names are untrusted, so they must not be able to end a string or a
+   * comment.
+   */
   private static String quoted(String text) {
     StringBuilder quoted = new StringBuilder("\"");
     for (byte b : text.getBytes(UTF_8)) {

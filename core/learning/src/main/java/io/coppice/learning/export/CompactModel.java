@@ -9,22 +9,23 @@ import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 
 /**
- * Removes the channels and neurons that nothing reads, or whose value is constant. The outputs stay
- * the same, but tensors really shrink, so files get smaller and every runtime gets faster.
+ * Removes the channels and neurons ("units") whose output is unused or constant. The predictions
+ * stay the same, but tensors really shrink, so files get smaller and every runtime gets faster.
  */
 public final class CompactModel {
 
   private CompactModel() {}
 
   /**
-   * The active weights without those that make or read a useless unit.
+   * Returns the mask without the weights into and out of unused or constant units.
    *
-   * @param parameters in layout order, 0 where they are pruned; constants move into biases in place
+   * @param parameters in layout order, 0 where they are pruned. They are changed in place: constant
+   *     units are added to the next biases, and newly pruned weights become 0
    */
   public static Mask useful(LayerStack stack, Mask mask, float[] parameters) {
     UnitMasks units = new UnitMasks(Units.of(stack), stack.layout());
     Mask useful = ConstantUnits.fold(stack, mask, parameters);
-    // A unit whose only readers are cut is cut, too.
+    // Repeats until nothing changes, because removing a unit can leave earlier ones unused.
     for (int before = Integer.MAX_VALUE; useful.kept() < before; ) {
       before = useful.kept();
       useful = useful.and(units.mask(units.active(useful)));
@@ -34,8 +35,8 @@ public final class CompactModel {
   }
 
   /**
-   * Cuts the units that nothing reads. The model computes the same; pruned weights that are left
-   * are 0.
+   * Returns an equivalent model without its unused and constant units. Pruned weights that remain
+   * in its tensors are 0.
    */
   public static TrainedModel of(TrainedModel model) {
     Architecture architecture = model.architecture();

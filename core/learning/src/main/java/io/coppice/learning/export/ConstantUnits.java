@@ -23,7 +23,7 @@ final class ConstantUnits {
   private final ParameterLayout layout;
   private final float[] parameters;
 
-  /** By their index in the layout. */
+  /** The parameters that are not pruned, by their index in the layout. */
   private final BitSet active = new BitSet();
 
   private ConstantUnits(Mask mask, float[] parameters) {
@@ -55,9 +55,9 @@ final class ConstantUnits {
   }
 
   /**
-   * Follows the values through a layer. Units in branches are left alone.
+   * Propagates constants through one layer. The outputs of blocks with branches count as varying.
    *
-   * @param values the value of every channel or feature if it is constant, otherwise NaN
+   * @param values the value of every input channel or feature if it is constant, otherwise NaN
    * @return the constant value of every output, otherwise NaN
    */
   private double[] layer(LayerSpec spec, Shape in, Shape out, double[] values) {
@@ -85,7 +85,8 @@ final class ConstantUnits {
   private double[] weighted(LayerSpec.Weighted spec, double[] values, boolean padded) {
     ParameterTensor weight = layout.find(spec.name(), Role.WEIGHT).orElseThrow();
     Optional<ParameterTensor> bias = layout.find(spec.name(), Role.BIAS);
-    // Next to padding, constants other than 0 are not the same everywhere.
+    // With zero padding, a constant other than 0 has a different effect at the borders, so no bias
+    // can replace it.
     double[] constants =
         padded ? Arrays.stream(values).map(x -> x == 0 ? 0 : Double.NaN).toArray() : values;
     int rows = weight.shape().getFirst();

@@ -14,12 +14,15 @@ import java.util.List;
 
 /** An untrusted ONNX file that claims to be the export of a trained model. */
 /*
- * Only equal bytes count as a match. Our parser ignores fields that runtimes obey, such as
+ * Only identical bytes count as a match. Our parser ignores fields that runtimes obey, such as ONNX
  * functions, so two files that look the same here may still compute different things.
  */
 public final class ExportedFile {
 
-  /** The first part in which two files differ. The later it is, the more they have in common. */
+  /**
+   * The first part in which two files differ. The later the constant, the more the files have in
+   * common.
+   */
   public enum Difference {
     PREPROCESSING,
     GRAPH,
@@ -63,7 +66,10 @@ public final class ExportedFile {
     return !PreparationGraph.constants(onnx).isEmpty();
   }
 
-  /** Compares the file with an export of a model, which is bare if the file is. */
+  /**
+   * Compares the file with a fresh export of a model. That export includes the preprocessing only
+   * if the file does.
+   */
   public Difference compareWith(TrainedModel model, String coppiceVersion) {
     ModelProto expected = OnnxFile.proto(model, coppiceVersion, !preprocesses());
     if (Arrays.equals(bytes, expected.toByteArray())) {

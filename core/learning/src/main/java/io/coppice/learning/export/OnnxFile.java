@@ -41,7 +41,7 @@ import java.util.stream.Stream;
  */
 public final class OnnxFile {
 
-  /** Metadata with the run that has trained the model. */
+  /** The metadata key for the id of the run that trained the model. */
   public static final String RUN = "coppice.run";
 
   public static final String ROUND = "coppice.round";
@@ -54,10 +54,13 @@ public final class OnnxFile {
   private static final String OFFSETS = "coppice.logitOffsets";
   private static final String IMPORTED = "coppice.imported";
 
-  /** ONNX 1.10. Older runtimes read it, too. */
+  /** The IR version of ONNX 1.10, which older runtimes read, too. */
   private static final int FORMAT_VERSION = 8;
 
-  /** ONNX 1.10. It has today's batch normalisation, and all other operators are older. */
+  /**
+   * The operator set of ONNX 1.10. It has the current BatchNormalization, and all other operators
+   * that we write are older.
+   */
   private static final int OPERATOR_SET = 15;
 
   /** Protocol Buffers must stay below 2 GiB. This leaves 1 MiB for the graph. */
@@ -65,7 +68,7 @@ public final class OnnxFile {
 
   private OnnxFile() {}
 
-  /** Writes a model that prepares the cells of a table by itself. */
+  /** Writes a model. For a table, the graph includes the preprocessing, so it takes raw cells. */
   public static void write(TrainedModel model, String coppiceVersion, Path file)
       throws IOException {
     write(model, coppiceVersion, file, false);
@@ -88,7 +91,7 @@ public final class OnnxFile {
   }
 
   /**
-   * The bytes of the usual file.
+   * The size in bytes of the file that {@link #write(TrainedModel, String, Path)} would write.
    *
    * @throws IllegalArgumentException if the model is too large for the format
    */
@@ -99,7 +102,7 @@ public final class OnnxFile {
   static ModelProto proto(TrainedModel given, String coppiceVersion, boolean isBare) {
     checkSize(given.layout());
     boolean isPacked = given.precision() != Precision.FLOAT32;
-    // Packing takes each 0 for a pruned weight.
+    // Packing treats every 0 as a pruned weight, so active weights of 0 first get a tiny value.
     TrainedModel model =
         isPacked
             ? given.with(
@@ -149,12 +152,14 @@ public final class OnnxFile {
                 tensor -> new Matrix(tensor.shape().getFirst(), false)));
   }
 
-  /** Follows links, so that the files beside a model are found, and belong to the same one. */
+  /**
+   * Resolves symbolic links, so that a model's companion files are looked up beside the real file.
+   */
   public static Path real(Path file) {
     try {
       return file.toRealPath();
     } catch (IOException e) {
-      return file; // reading it will say why
+      return file; // a later read will report the problem
     }
   }
 
@@ -183,13 +188,15 @@ public final class OnnxFile {
           about.get(RUN),
           Integer.parseInt(about.get(ROUND)),
           Integer.parseInt(about.get(MASK_VERSION)),
-          // The graph keeps the user's names and axes, and the credit for pretrained weights.
+          // An imported graph is kept, because it has the user's names and axes, and the credit for
+          // pretrained weights.
           new Architecture(
               about.get(NETWORK),
               read.stack(),
               about.containsKey(IMPORTED) || network.isPretrained() ? read.onnx() : null),
           Loss.valueOf(about.get(OnnxNetwork.LOSS)),
-          // The last layer already gives numbers in their unit.
+          // The exported last layer already predicts in the target's unit, so no further scaling
+          // applies.
           data.target().map(t -> data.predicting(new Target(0, 1, t.unit()))).orElse(data),
           Mask.ofNonZero(read.layout(), parameters),
           parameters,
@@ -217,7 +224,9 @@ public final class OnnxFile {
                 inUnit(model)));
   }
 
-  /** The parameters of a file whose output has the unit of the target. */
+  /**
+   * The parameters, with a regression's last layer rescaled to predict in the target's own unit.
+   */
   private static float[] inUnit(TrainedModel model) {
     return model
         .data()

@@ -18,9 +18,10 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Turns layers into an ONNX graph, with the parameters as initialisers by name, dense, with zeros
- * for pruned weights. Its input {@code images} is {@code [batch, channels, rows, columns]}, its
- * output {@code logits} is {@code [batch, classes]}, or {@code number} is {@code [batch, 1]}.
+ * Turns layers into an ONNX graph. The parameters become dense, named initialisers, with zeros for
+ * pruned weights. The input {@code images} has the shape {@code [batch, channels, rows, columns]}.
+ * The output is {@code logits} with {@code [batch, classes]}, or {@code number} with {@code [batch,
+ * 1]}.
  *
  * <p>To add a kind of layer, add a case in {@link #layer}.
  */
@@ -40,7 +41,7 @@ final class OnnxGraph {
   private final GraphProto.Builder graph = GraphProto.newBuilder();
   private final LayerStack stack;
 
-  /** Number of operators so far, for types without parameters. */
+  /** Counts the operators of each type, to name those that have no parameters. */
   private final Map<String, Integer> numbers = new HashMap<>();
 
   private OnnxGraph(LayerStack stack) {
@@ -125,7 +126,10 @@ final class OnnxGraph {
     return add(node, false);
   }
 
-  /** Channels, rows and columns as one vector of features. ONNX has the same order. */
+  /**
+   * Flattens channels, rows and columns into one vector of features. ONNX and Coppice use the same
+   * order.
+   */
   private Value flat(Value in) {
     return in.flat() ? in : add(node("Flatten", in).addAttribute(Protos.integer("axis", 1)), true);
   }

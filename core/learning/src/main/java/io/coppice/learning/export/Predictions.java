@@ -26,56 +26,66 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** What a model says about each sample of a data set, and how right that is where labels exist. */
+/**
+ * A model's predictions for each sample of a data set. For labelled samples it also computes
+ * scores, biases, and paired comparisons with other models.
+ */
 public final class Predictions {
 
-  /** Standard errors that chance explains. */
+  /** A difference of up to this many standard errors counts as chance. */
   public static final double CHANCE = 2;
 
-  /** Confidence and accuracy of a calibrated model differ by at most this. */
+  /** The mean confidence and the accuracy of a calibrated model differ by at most this. */
   private static final double CALIBRATED = 0.05;
 
-  /** Guessing is perfect on data of one class, which would leave no margin. */
+  /**
+   * A floor for the Brier score of guessing. On data of one class that score is 0, and margins
+   * relative to it would vanish.
+   */
   private static final double MIN_BRIER_OF_GUESSING = 0.1;
 
-  /** A harmless bias of predicted numbers, in standard deviations of the true ones. */
+  /** The tolerated bias of a regression, in standard deviations of the true values. */
   private static final double BIAS_OF_NUMBERS = 0.25;
 
-  /** For amounts, the bias must also be within this share of their total. */
+  /** For amounts, such as costs, the bias must also be within this share of the true mean. */
   private static final double BIAS_OF_AMOUNTS = 0.2;
 
-  /** Amounts may have refunds: negative values, up to this share of the total. */
+  /**
+   * A target still counts as an amount if its negative values, such as refunds, are below this
+   * share of the total.
+   */
   private static final double MAX_REFUNDS = 0.1;
 
   /**
-   * A harmless bias of a class's mean probability is half of its share. Among several classes it is
-   * at least this, because some rare one is always off.
+   * The tolerated bias of a class's mean probability is half of the class's share, within these
+   * bounds. The lower one applies only with more than two classes, where some rare class is always
+   * off.
    */
   private static final double MIN_BIAS_OF_CLASS = 0.01;
 
   private static final double MAX_BIAS_OF_CLASS = 0.1;
 
-  /** Fewer samples of a class say nothing about its share. */
+  /** The fewest samples of a class from which its bias is judged. */
   private static final int MIN_OF_CLASS = 5;
 
   /**
-   * How far the mean of a model's answers is from that of the truth.
+   * How far a model's mean prediction is from the true mean.
    *
-   * @param output the number of a class, whose probabilities are meant; 0 for a number
-   * @param predicted the mean probability, or the mean number in its unit
-   * @param actual the share of the class, or the mean of the true numbers
-   * @param tolerance the difference that is harmless
-   * @param standardError of the difference; people count, not their samples
+   * @param output the index of the class whose probability is meant; 0 for regression
+   * @param predicted the mean probability, or the mean prediction in the target's unit
+   * @param actual the share of the class, or the mean of the true values
+   * @param tolerance the largest harmless difference
+   * @param standardError of the difference; all samples of one person count as one observation
    */
   public record Bias(
       int output, double predicted, double actual, double tolerance, double standardError) {
 
-    /** Whether it exceeds its tolerance by more than chance explains. */
+    /** Whether the bias exceeds its tolerance by more than chance explains. */
     public boolean isClear() {
       return size() > tolerance + CHANCE * standardError;
     }
 
-    /** Whether chance does not explain it. */
+    /** Whether the bias differs from 0 by more than chance explains. */
     public boolean isSignificant() {
       return size() > CHANCE * standardError;
     }
@@ -90,18 +100,23 @@ public final class Predictions {
   private final int[] predicted;
   private final double[][] values;
 
-  /** Answers with the class weights left in. They show more about rare classes. */
+  /**
+   * The predicted classes before the correction for class weights. They name rare classes more
+   * often, which helps to detect swapped labels.
+   */
   private final int[] favoured;
 
   /**
-   * @param data as they were read; they need no labels
+   * Predicts a data set.
+   *
+   * @param data raw samples, before preprocessing; they need no labels
    * @throws IllegalArgumentException if they do not fit the model
    */
   public Predictions(TrainedModel model, Dataset data) {
     this(model, data, Thresholds.NONE);
   }
 
-  /** Predicts a data set, with answers that follow the thresholds. */
+  /** Predicts a data set, and chooses each class by the decision thresholds. */
   public Predictions(TrainedModel model, Dataset data, Thresholds thresholds) {
     LayerStack stack = model.architecture().stack();
     inputs = data.preprocessToPredict(model.data(), stack.input());
@@ -131,17 +146,20 @@ public final class Predictions {
             .toArray();
   }
 
-  /** The samples as the network took them. */
+  /** The preprocessed samples. */
   public Dataset inputs() {
     return inputs;
   }
 
-  /** The number of a sample's predicted class. */
+  /** The index of a sample's predicted class. */
   public int predicted(int sample) {
     return predicted[sample];
   }
 
-  /** The probability of each class, or only the predicted number in its unit. Not copied. */
+  /**
+   * The probability of each class; for regression, only the prediction in the target's unit. The
+   * array is not copied.
+   */
   public double[] values(int sample) {
     return values[sample];
   }
@@ -151,14 +169,14 @@ public final class Predictions {
     return values[sample][predicted[sample]];
   }
 
-  /** The samples with a label that the model knows. */
+  /** The indexes of the samples whose label the model knows. */
   public int[] labelled() {
     return IntStream.range(0, inputs.size()).filter(inputs::isKnown).toArray();
   }
 
   /**
-   * For a labelled sample: 1 if the class is wrong, else 0. For a number, the absolute error in its
-   * unit.
+   * The error of a labelled sample: 1 if the class is wrong, else 0. For regression, the absolute
+   * error in the target's unit.
    */
   public double error(int sample) {
     if (inputs.target().isPresent()) {
@@ -168,8 +186,8 @@ public final class Predictions {
   }
 
   /**
-   * The sum of the predicted numbers over that of the true ones. Empty unless the labels are
-   * amounts: none negative, and not all 0.
+   * The sum of the predicted values divided by the sum of the true ones. Empty unless the labels
+   * are amounts: none negative, and not all 0.
    */
   public OptionalDouble totalRatio() {
     Target target = inputs().target().orElseThrow();
@@ -238,7 +256,7 @@ public final class Predictions {
    * @param other on the same data; it may lack the last classes
    */
   public Optional<Bias> biasBeyond(Predictions other) {
-    // Among many classes, a better Brier score outweighs a small bias.
+    // With more than two classes, a clearly better Brier score outweighs a small bias.
     boolean isSharper =
         inputs.classes() > 2 && standardErrors(i -> brier(i) - other.brier(i)) < -CHANCE;
     for (Bias bias : biases()) {
@@ -253,7 +271,9 @@ public final class Predictions {
     return Optional.empty();
   }
 
-  /** Whether this model is at least as far from the truth as in each of another one's biases. */
+  /**
+   * Whether this model is at least as biased as another one, in each of that model's given biases.
+   */
   public boolean hasAtLeast(List<Bias> biases) {
     return biases.stream()
         .allMatch(
@@ -266,7 +286,10 @@ public final class Predictions {
     return IntStream.of(labelled()).mapToDouble(i -> values[i][output]).average().orElse(0);
   }
 
-  /** For a labelled sample: the true number in its unit, or 1 if it is of this class, else 0. */
+  /**
+   * The ideal output for a labelled sample: the true value in the target's unit, or 1 if {@code
+   * output} is its class, else 0.
+   */
   public double truth(int sample, int output) {
     return inputs.target().isPresent()
         ? inputs.target().get().number(inputs.targetValue(sample))
@@ -284,14 +307,14 @@ public final class Predictions {
   }
 
   /**
-   * By how much mean confidence and accuracy may differ: 0.05, or two standard errors of few
-   * samples.
+   * By how much mean confidence and accuracy may differ: 0.05, or two standard errors if that is
+   * more.
    */
   public static double tolerance(int samples) {
     return Math.max(CALIBRATED, 1 / Math.sqrt(samples));
   }
 
-  /** The labelled samples by true class, then by predicted class. */
+  /** The confusion matrix of the labelled samples, as {@code [true class][predicted class]}. */
   public int[][] confusion() {
     return confusion(i -> predicted[i]);
   }
@@ -303,7 +326,8 @@ public final class Predictions {
   }
 
   /**
-   * The numbers of two classes that are clearly more often taken for each other than recognised.
+   * Finds two classes whose labels appear to be swapped: the model confuses them clearly more often
+   * than it recognises them. Returns their indexes.
    */
   public Optional<List<Integer>> swappedLabels() {
     int[][] counts = inputs.target().isPresent() ? new int[0][] : confusion(i -> favoured[i]);
@@ -325,14 +349,13 @@ public final class Predictions {
    * The worst of three paired tests counts: of the {@link #error}, of the probabilities (Brier
    * score), and, if a class is rare, of the balanced error.
    *
-   * <p>A predicted number promises the mean, but absolute errors reward the median. So they count
+   * <p>A regression should predict the mean, but absolute errors reward the median. So they count
    * only if the squared errors are higher, too, and the other model is not clearly more biased.
    *
    * @param other may lack the last classes
-   * @param margin an excess error that does not count: in accuracy, or in standard deviations of
-   *     the target
-   * @param skillMargin an excess Brier score or squared error that does not count, as a share of
-   *     what guessing scores
+   * @param margin a tolerated excess error: in accuracy, or in standard deviations of the target
+   * @param skillMargin a tolerated excess Brier score or squared error, as a share of what guessing
+   *     scores
    */
   public double worseThan(Predictions other, double margin, double skillMargin) {
     double allowed = margin * inputs.target().map(Target::deviation).orElse(1.0);
@@ -359,7 +382,10 @@ public final class Predictions {
     return Math.max(worst, standardErrors(i -> brier(i) - other.brier(i) - allowedBrier));
   }
 
-  /** McNemar's statistic, on the summed differences of each person. */
+  /**
+   * The sum of paired differences in units of its standard error, as in McNemar's test. All samples
+   * of one person count as one observation.
+   */
   private double standardErrors(IntToDoubleFunction difference) {
     long[] sources = inputs.clusters();
     Map<Long, Double> excess = new HashMap<>();
@@ -372,7 +398,7 @@ public final class Predictions {
         : excess.values().stream().mapToDouble(x -> x).sum() / Math.sqrt(squares);
   }
 
-  /** The error of the answer that would be best if all classes were equally frequent. */
+  /** The 0/1 error of the prediction that would be best if all classes were equally frequent. */
   private int balancedError(int sample, List<Integer> sizes) {
     int answer =
         IntStream.range(0, Math.min(sizes.size(), values[sample].length))
@@ -405,7 +431,7 @@ public final class Predictions {
     return classMetrics(Thresholds.NONE);
   }
 
-  /** What {@link #classMetrics()} would be with thresholds. */
+  /** The classification metrics under decision thresholds, without AUC. */
   public ClassMetrics classMetrics(Thresholds thresholds) {
     int[][] counts = confusion(i -> thresholds.answer(values[i], predicted[i]));
     Function<IntFunction<Integer>, List<Integer>> byClass =
@@ -417,7 +443,7 @@ public final class Predictions {
         OptionalDouble.empty());
   }
 
-  /** How good the answers to labelled samples are, such as {@code AUC 0.9812, accuracy 0.9485}. */
+  /** Describes the score on these labelled samples, such as {@code AUC 0.9812, accuracy 0.9485}. */
   public String score(int[] samples) {
     if (inputs.target().isPresent()) {
       return format("mean absolute error %s", Notation.plain(meanError(samples), 4));
@@ -427,7 +453,7 @@ public final class Predictions {
         + format("accuracy %.4f", 1 - meanError(samples));
   }
 
-  /** Describes how good the answers to all labelled samples are, as {@link #score(int[])} does. */
+  /** Describes the score on all labelled samples, as {@link #score(int[])} does. */
   public String score() {
     return score(labelled());
   }
@@ -442,9 +468,9 @@ public final class Predictions {
   }
 
   /**
-   * Returns how much worse these answers are than another model's on the same labelled samples. For
-   * classes, that is the larger loss of accuracy and AUC. For a number, it is the share by which
-   * the absolute or the squared error has grown, whichever is larger.
+   * Returns how much worse these predictions are than another model's on the same labelled samples.
+   * For classes, that is the drop in accuracy or in AUC, whichever is larger. For regression, it is
+   * the relative growth of the absolute or the squared error, whichever is larger.
    */
   public double lossAgainst(Predictions other) {
     int[] samples = labelled();

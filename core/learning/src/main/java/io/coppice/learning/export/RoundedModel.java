@@ -14,16 +14,16 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Rounds the weights of a model to what a packed file can hold. ONNX files, C code and the scores
- * beside them all come from this one rounded model.
+ * Quantises a model's weights to the 8 or 16 bits that an exported file holds. ONNX files, C code
+ * and their reported scores all come from this one rounded model.
  */
 public final class RoundedModel {
 
   private RoundedModel() {}
 
   /**
-   * The fewest bits that do not harm this kind of model. A pretrained photo network changes some
-   * percent of its answers with 8 bits (docs/model-files.md).
+   * The fewest bits that do not harm this kind of model. A pretrained photo network gets 16,
+   * because 8 change a few percent of its predictions (docs/model-files.md).
    */
   public static Precision harmlessPrecision(TrainedModel model) {
     ByteBuffer graph = model.architecture().onnx();
@@ -40,12 +40,13 @@ public final class RoundedModel {
         || !IntStream.range(0, exact.length).allMatch(i -> Float.isFinite(exact[i]))) {
       return model;
     }
-    // The weights that a compact file leaves out must not set a scale.
+    // Zeroes the weights that a compact file leaves out, so that they cannot widen a quantisation
+    // scale.
     CompactModel.useful(model.architecture().stack(), model.mask(), exact);
     return model.rounded(round(exact, model.layout(), precision), precision);
   }
 
-  /** Rounds the partner's own network. Its trees stay exact. */
+  /** Quantises the partner's own network in a blend. The blend's trees stay exact. */
   static Blend of(Blend blend, Architecture common, Precision precision) {
     Optional<float[]> network =
         blend.network().map(own -> round(own, Blend.architecture(common).layout(), precision));
@@ -73,7 +74,10 @@ public final class RoundedModel {
     return rounded;
   }
 
-  /** A {@link NoveltyDetector} finds its features by the head's weights, so none may vanish. */
+  /**
+   * Keeps at least one non-zero weight for each feature of the head, because a {@link
+   * NoveltyDetector} recognises the features in use by those weights.
+   */
   private static void keepFeatures(float[] head, short[] levels, int features) {
     for (int feature = 0; feature < features; feature++) {
       int largest = feature;

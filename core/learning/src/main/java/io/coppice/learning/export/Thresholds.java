@@ -9,10 +9,11 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Turns probabilities into an answer. A class with a threshold is the answer once its probability
- * reaches that; otherwise the most probable of the other classes is.
+ * Decision thresholds, which turn probabilities into a predicted class. A class with a threshold is
+ * predicted once its probability reaches it. Otherwise the most probable class without a threshold
+ * is.
  *
- * @param byClass the threshold by the number of its class
+ * @param byClass the thresholds, by the index of their class
  */
 public record Thresholds(Map<Integer, Double> byClass) {
 
@@ -42,8 +43,8 @@ public record Thresholds(Map<Integer, Double> byClass) {
   }
 
   /**
-   * Returns the class to answer. If several reach their thresholds, the one that exceeds its own
-   * most wins.
+   * Returns the predicted class. If several reach their thresholds, the highest ratio of
+   * probability to threshold wins.
    */
   public int answer(double[] probabilities, int mostProbable) {
     return byClass.isEmpty()
@@ -54,7 +55,10 @@ public record Thresholds(Map<Integer, Double> byClass) {
             .orElseThrow();
   }
 
-  /** From 1 on for a class that reaches its threshold, and below 0 for one that does not. */
+  /**
+   * A sort key: at least 1 for a class that reaches its threshold, negative for one that misses it,
+   * and the probability for a class without a threshold.
+   */
   private double rank(int label, double probability) {
     Double threshold = byClass.get(label);
     if (threshold == null) {

@@ -26,13 +26,14 @@ import java.util.Optional;
  * @param run id of the run that trained it
  * @param round the round after which it was taken; below the run's first round for the initial
  *     model
- * @param loss what it was trained with, which also turns its logits into probabilities
+ * @param loss the training loss, which also determines how logits become probabilities
  * @param data how classes are numbered and features scaled
  * @param parameters all parameters, in layout order, pruned ones with any value; not copied
- * @param privacy sentences on how noise protects its training data; empty if it does not
- * @param offsets by how much class weights have raised each logit; empty without them. Answers and
- *     probabilities are corrected for them
- * @param blend a partner's own models, whose answers are averaged with the network's
+ * @param privacy sentences on the model's differential privacy, or a warning that it is
+ *     personalised; otherwise empty
+ * @param offsets by how much class weights have raised each logit; empty without them. Predicted
+ *     classes and probabilities are corrected for them
+ * @param blend a partner's own models, whose predictions are averaged with the network's
  * @param precision how its files store the weights; {@link RoundedModel} has rounded them to it
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -75,7 +76,7 @@ public record TrainedModel(
     blend.ifPresent(members -> members.checkFits(architecture));
   }
 
-  /** An exact network without a blend. */
+  /** A model in float32, without a blend. */
   public TrainedModel(
       String run,
       int round,
@@ -131,13 +132,16 @@ public record TrainedModel(
         precision);
   }
 
-  /** Returns this model with parameters that are rounded to a precision. Its blend follows. */
+  /**
+   * Returns this model with parameters that are already rounded to a precision. Its blend, if any,
+   * is rounded to the same.
+   */
   TrainedModel rounded(float[] rounded, Precision to) {
     Optional<Blend> members = blend.map(exact -> RoundedModel.of(exact, architecture, to));
     return copy(architecture, data, mask, rounded, privacy, members, to);
   }
 
-  /** Computes the model, for batches of so many samples. */
+  /** Creates a predictor for batches of up to {@code batch} samples. */
   public Predictor predictor(int batch) {
     Predictor predictor =
         new Predictor(architecture, loss, parameters, mask, batch).calibrated(offsets);
@@ -158,17 +162,23 @@ public record TrainedModel(
     return new ImageInput(architecture.stack().input(), data.imageFit(), scaling);
   }
 
-  /** Whether it was trained on crops of objects. Such a model has the class {@code background}. */
+  /**
+   * Whether the model was trained on crops of detected objects. Such a model has the class {@code
+   * background}.
+   */
   public boolean namesObjects() {
     return architecture.height() > 1 && data.classes().contains(Images.BACKGROUND);
   }
 
-  /** The model after a partner has trained it further on its own data. */
+  /**
+   * Returns this model with the parameters that a partner has fine-tuned on its own data, and with
+   * a privacy warning.
+   */
   public TrainedModel adapted(float[] own) {
     return copy(architecture, data, mask, own, ADAPTED, Optional.empty(), precision);
   }
 
-  /** Returns the model in a blend with a partner's own ones, which get its precision. */
+  /** Returns this model blended with a partner's own models, which are rounded to its precision. */
   public TrainedModel blended(Blend members) {
     String warning =
         "This model is blended with models of one partner's rows. Noise does not protect these rows:"
@@ -181,7 +191,7 @@ public record TrainedModel(
     return mask.layout();
   }
 
-  /** The multiplications with active weights in one answer. Trees only compare and add. */
+  /** The multiplications with active weights in one prediction. A blend's trees need none. */
   public long multiplications() {
     long sum = architecture.stack().multiplications();
     int[] positions = architecture.stack().outputPositions();
@@ -193,7 +203,7 @@ public record TrainedModel(
         : sum + Blend.architecture(architecture).stack().multiplications();
   }
 
-  /** Who made the pretrained weights that the model began with; empty if nobody is named. */
+  /** The credit for the pretrained weights that the model began with; empty if there is none. */
   public String source() {
     return Optional.ofNullable(architecture.onnx())
         .map(graph -> OnnxNetwork.of(graph).metadata().get(OnnxNetwork.SOURCE))
@@ -201,8 +211,8 @@ public record TrainedModel(
   }
 
   /**
-   * Returns the network of a regression with its output in another scale. It predicts the same
-   * numbers, because the last layer is linear. A blend is left out.
+   * Returns a regression model whose output is standardised by another mean and deviation. Only the
+   * linear last layer changes, so it predicts the same values. A blend is left out.
    */
   public TrainedModel scaledTo(Target other) {
     Target own = data.target().orElseThrow();

@@ -13,8 +13,8 @@ import java.util.function.DoubleBinaryOperator;
 import java.util.function.DoubleUnaryOperator;
 
 /**
- * Reads activations: those with an operator of their own, and those that several operators compute
- * together.
+ * Reads activation functions from an ONNX graph, whether they are one operator or composed of
+ * several.
  */
 final class Activations {
 
@@ -99,7 +99,7 @@ final class Activations {
     return activation(reader.value(node, 0), new LayerSpec.Activation(curve));
   }
 
-  /** An operator that is only read as a part of an activation. */
+  /** An operator, such as Exp, that is supported only as a part of a composed activation. */
   private static GraphReader.Operator part(DoubleUnaryOperator operator) {
     return (reader, node, attributes) ->
         recognised(reader.value(node, 0), function(operator), node);
@@ -109,7 +109,7 @@ final class Activations {
     return (reader, node, attributes) -> combine(reader, node, operator);
   }
 
-  /** A part of an activation, or a value with factors, as in squeeze and excitation. */
+  /** Reads a Mul. It is a part of an activation, or a gate as in squeeze-and-excitation. */
   private static Value product(GraphReader reader, Node node, Attributes attributes) {
     if (reader.constantOrNull(node, 0) != null || reader.constantOrNull(node, 1) != null) {
       return combine(reader, node, (a, b) -> a * b);
@@ -139,7 +139,10 @@ final class Activations {
     return Value.product(values, factors, same);
   }
 
-  /** A function of one value and a constant, or of two values that are functions of a third. */
+  /**
+   * Reads a binary operator. Its inputs are a value and a constant, or two elementwise functions of
+   * the same earlier value.
+   */
   static Value combine(GraphReader reader, Node node, DoubleBinaryOperator operator) {
     checkArgument(node.inputs().size() == 2, "it must have two inputs");
     Tensor first = reader.constantOrNull(node, 0);
@@ -171,7 +174,8 @@ final class Activations {
   }
 
   /**
-   * The activation that ends in a node, if there is one. It may have started some nodes earlier.
+   * Looks for a known activation that ends in this node, and may have started some nodes earlier.
+   * Without one, the result is an unfinished value that a later node may complete.
    */
   private static Value recognised(Value x, Value.Function function, Node node) {
     Value start = x;

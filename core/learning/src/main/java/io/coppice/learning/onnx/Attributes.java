@@ -33,7 +33,7 @@ final class Attributes {
         String.join(", ", new TreeSet<>(unread.keySet())));
   }
 
-  /** Marks an attribute as read that does not affect the result. */
+  /** Marks an attribute as read, because it does not affect the result. */
   void ignore(String name) {
     unread.remove(name);
   }
@@ -73,10 +73,10 @@ final class Attributes {
   }
 
   /**
-   * Refuses all values but one.
+   * Throws unless a numeric attribute has the one supported value.
    *
-   * @param defaultValue the default value
-   * @param instead what to do, as a sentence
+   * @param defaultValue ONNX's value for a missing attribute
+   * @param instead a sentence for the error, which tells the user what to do
    */
   void require(String name, double only, double defaultValue, String instead) {
     AttributeProto found = unread.get(name);
@@ -88,9 +88,9 @@ final class Attributes {
   }
 
   /**
-   * Refuses all values of {@code axis} but the first axis of a sample.
+   * Throws unless the attribute {@code axis} names the first axis after the batch.
    *
-   * @param sample its shape, without the batch
+   * @param sample the shape of a sample, without the batch
    */
   void requireFirstAxis(List<Integer> sample, long defaultValue, String instead) {
     long axis = integer("axis", defaultValue);

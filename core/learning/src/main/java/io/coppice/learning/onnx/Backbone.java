@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 public final class Backbone {
 
-  /** Metadata of networks whose head is from {@link #withHead}. */
+  /** The metadata key that marks a network whose head was added by {@link #withHead}. */
   static final String HEAD = "coppice.head";
 
   private static final Set<String> ENDINGS = Set.of("Softmax", "LogSoftmax", "Sigmoid");
@@ -32,7 +32,7 @@ public final class Backbone {
   private static final Set<String> PRODUCTS = Set.of("Gemm", "MatMul", "Conv");
   private static final Set<Integer> IMAGENET_CLASSES = Set.of(1000, 1001);
 
-  /** The size of a new head's weights. A weight of 0 would count as pruned. */
+  /** The magnitude of a new head's weights. They cannot be 0, which would count as pruned. */
   private static final float SMALL = 0x1p-10f;
 
   private final ModelProto file;
@@ -62,7 +62,10 @@ public final class Backbone {
         && graph.sampleShape().stream().filter(length -> length > 3).count() >= 2;
   }
 
-  /** Whether the network has one output for each of so many classes, or one for two. */
+  /**
+   * Whether the network's outputs match this number of classes. A single output counts as two
+   * classes.
+   */
   public boolean hasClasses(int classes) {
     Shape output = whole.output().maps();
     return output.positions() == 1 && Math.max(2, output.size()) == classes;
@@ -79,8 +82,9 @@ public final class Backbone {
   }
 
   /**
-   * A last layer with an activation makes features. But SqueezeNet's head has one too, so a softmax
-   * or ImageNet's number of classes counts more.
+   * Finds the node of the network's own classification head. A last layer that is followed by a
+   * ReLU usually gives features instead. But SqueezeNet's head has a ReLU, too, so a softmax or
+   * ImageNet's number of classes overrules that.
    */
   private Optional<Node> head() {
     Shape output = whole.output().maps();
@@ -100,7 +104,10 @@ public final class Backbone {
     return ENDINGS.contains(node.type()) || MOVES.contains(node.type());
   }
 
-  /** Walks back from the output over such nodes, and returns the value before them. */
+  /**
+   * Walks back from the output over the nodes that match, and returns the name of the value before
+   * them.
+   */
   private String before(Predicate<Node> isSkipped) {
     String value = graph.output();
     for (Node node : graph.nodes().reversed()) {
@@ -116,8 +123,8 @@ public final class Backbone {
   }
 
   /**
-   * The network with a new head, which ends in logits. Feature maps are averaged before it. Its
-   * weights are the same on every machine.
+   * Returns the network with a new head, which ends in logits. Feature maps are averaged before it.
+   * The head's initial weights are the same on every machine.
    *
    * @throws IllegalArgumentException if Coppice has no layers for the result
    */
@@ -153,7 +160,7 @@ public final class Backbone {
     return OnnxNetwork.of(model.build());
   }
 
-  /** Partners recognise these weights, so they must never change. */
+  /** Partners recompute these weights to recognise a known network, so they must never change. */
   private static float[] headWeights(int classes, int features) {
     checkArgument((long) classes * features < 1 << 28, "%,d classes are too many.", classes);
     SplitMix64 random = new SplitMix64(0);

@@ -37,7 +37,10 @@ public final class BlendGraph extends GraphPart {
   /** The common model's outputs get this prefix, so that the blend can take their names. */
   private static final String COMMON = PREFIX + "common/";
 
-  /** The three weights, the mean and the deviation. */
+  /**
+   * The name of a tensor with five values: the weights of trees, own network and common model, and
+   * then the blend's mean and deviation.
+   */
   private static final String FACTORS = PREFIX + "factors";
 
   private static final String INPUTS = PREFIX + "trees/inputs";

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The last part of an ONNX graph that was trained with class weights. It corrects the output, so
- * that probabilities are true, and adds a second one with the most probable class. An import
- * removes it again, so training continues from the weights as they were.
+ * The last part of an ONNX graph that was trained with class weights. It removes their bias from
+ * the probabilities, and adds a second output with the most probable class. An import removes this
+ * part again, so training continues from the uncorrected weights.
  */
 public final class CalibrationGraph extends GraphPart {
 
@@ -24,9 +24,9 @@ public final class CalibrationGraph extends GraphPart {
   }
 
   /**
-   * Adds it to a model of this network.
+   * Appends the correction to the ONNX model of a network.
    *
-   * @param offsets of each class's logit; without any, the model stays as it is
+   * @param offsets what to subtract from each class's logit; if empty, the model stays as it is
    */
   public static void add(ModelProto.Builder model, Architecture network, List<Double> offsets) {
     if (offsets.isEmpty()) {
@@ -80,7 +80,7 @@ public final class CalibrationGraph extends GraphPart {
     return name;
   }
 
-  /** Models from elsewhere stay as they are. */
+  /** Returns the model without the correction. A model that has none is returned unchanged. */
   static ModelProto remove(ModelProto model) {
     GraphProto graph = model.getGraph();
     if (graph.getOutputCount() != 2

@@ -8,7 +8,9 @@ public enum Ending {
   NONE(null),
   SOFTMAX(Loss.SOFTMAX_CROSS_ENTROPY),
   LOG_SOFTMAX(Loss.SOFTMAX_CROSS_ENTROPY),
-  /** Every class is decided separately. With a single output, a binary classifier. */
+  /**
+   * Each class has an independent probability. With a single output, this is a binary classifier.
+   */
   SIGMOID(Loss.BCE_WITH_LOGITS);
 
   private final Loss loss;
@@ -17,13 +19,13 @@ public enum Ending {
     this.loss = loss;
   }
 
-  /** The matching loss. */
+  /** The training loss that this ending implies; empty for plain logits. */
   public Optional<Loss> loss() {
     return Optional.ofNullable(loss);
   }
 
   /**
-   * The file's result for a sample's logits.
+   * Applies this ending to a sample's logits, and returns the output for one class.
    *
    * @param logits of several samples, row-major
    * @param offset index of the sample's first logit

@@ -176,7 +176,10 @@ final class Folding {
     return Tensor.of(shape, value != null && value.whole(), values);
   }
 
-  /** Two tensors of the same shape, or one with a single value. */
+  /**
+   * Applies an operator elementwise to two tensors of the same shape, or to a tensor and a single
+   * value.
+   */
   private static Tensor combine(List<Tensor> inputs, DoubleBinaryOperator operator) {
     Tensor a = inputs.get(0);
     Tensor b = inputs.get(1);

@@ -24,9 +24,9 @@ import java.util.stream.Collectors;
  * The nodes and constants of a network with one input and one output.
  *
  * @param sampleShape shape of the input without the batch
- * @param batch the batch size that the file is for; 0 for any
+ * @param batch the file's fixed batch size; 0 if it is dynamic
  * @param constants the initialisers, and the values of {@code Constant} nodes, by name
- * @param nodes all others, each after those that it needs
+ * @param nodes all other nodes, in topological order
  */
 record Graph(
     int operatorSet,
@@ -37,7 +37,7 @@ record Graph(
     Map<String, TensorProto> constants,
     List<Node> nodes) {
 
-  /** No real network comes close. */
+  /** Limits the work that a hostile file can cause. No real network comes close. */
   static final int MAX_NODES = 10_000;
 
   static Graph of(ModelProto model) {
@@ -81,7 +81,7 @@ record Graph(
         .orElse(1);
   }
 
-  /** In old files, initialisers are inputs, too. */
+  /** The real inputs. Old files also list their initialisers as inputs. */
   private static List<ValueInfoProto> inputs(GraphProto graph) {
     Set<String> initialised =
         graph.getInitializerList().stream().map(TensorProto::getName).collect(Collectors.toSet());
@@ -178,7 +178,7 @@ record Graph(
         operatorSet, input, sampleShape, batch, output, constants, List.copyOf(kept.reversed()));
   }
 
-  /** The nodes by the values that they compute. */
+  /** Maps the name of each value to the node that computes it. */
   Map<String, Node> producers() {
     Map<String, Node> producers = new HashMap<>();
     nodes.forEach(node -> node.outputs().forEach(output -> producers.put(output, node)));

@@ -19,7 +19,7 @@ abstract class GraphPart {
     return Protos.node(graph, type, prefix + type + graph.getNodeCount(), inputs).getOutput(0);
   }
 
-  /** Like {@link #node}, for an operator that works along the second axis. */
+  /** Like {@link #node}, for an operator with {@code axis = 1}, which works within each sample. */
   final String alongRows(String type, String... inputs) {
     String output = node(type, inputs);
     last().addAttribute(Protos.integer("axis", 1));

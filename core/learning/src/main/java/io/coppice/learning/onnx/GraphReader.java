@@ -26,7 +26,8 @@ import java.util.stream.Stream;
  * Turns the nodes of a graph into layers, one after the other. What depends on the input becomes a
  * {@link Value}, everything else a {@link Tensor}.
  *
- * <p>To read another operator, add it to one of the three tables and to docs/models.md.
+ * <p>To support another operator, add it to docs/models.md, and to the table of this class, of
+ * {@link Activations} or of {@link ShapeOperators}.
  */
 final class GraphReader {
 
@@ -71,7 +72,7 @@ final class GraphReader {
   /** Results of Softmax and LogSoftmax, with the operator's type. */
   private final Map<Value, String> softmaxes = new HashMap<>();
 
-  /** Joined channels by the names of what was joined. */
+  /** The result of each Concat, by the names of its inputs. */
   private final Map<List<String>, Value> concatenations = new HashMap<>();
 
   private final Set<String> initializersInUse = new HashSet<>();
@@ -84,7 +85,7 @@ final class GraphReader {
    */
   record Reshaped(List<Integer> from, List<Integer> to) {}
 
-  /** By the name of its result. */
+  /** Each Reshape, by the name of its output. */
   private final Map<String, Reshaped> reshapes = new LinkedHashMap<>();
 
   private GraphReader(Graph graph) {
@@ -127,7 +128,7 @@ final class GraphReader {
         reader.values.keySet());
   }
 
-  /** The operators that are read, at least on constants. */
+  /** All supported operators, including those that are supported only on constants. */
   static Set<String> operators() {
     Set<String> all = new TreeSet<>(OPERATORS.keySet());
     all.addAll(Folding.operators());
@@ -171,7 +172,9 @@ final class GraphReader {
     }
   }
 
-  /** A shape as a constant. */
+  /**
+   * Evaluates a Shape node to a constant, in which {@link Tensor#BATCH} stands for the batch size.
+   */
   private Tensor shape(Node node) {
     Tensor constant = constantOrNull(node, 0);
     List<Double> shape = new ArrayList<>(constant == null ? List.of(Tensor.BATCH) : List.of());
@@ -215,12 +218,12 @@ final class GraphReader {
     return constants.get(node.input(input));
   }
 
-  /** The length of a batch that the file prescribes; 0 if it is free. */
+  /** The file's fixed batch size; 0 if it is dynamic. */
   long batch() {
     return graph.batch();
   }
 
-  /** Remembers what a Reshape does. */
+  /** Records a Reshape, so that it can be rewritten for other batch sizes and fewer channels. */
   void remember(String result, Reshaped reshaped) {
     reshapes.put(result, reshaped);
   }
@@ -391,7 +394,8 @@ final class GraphReader {
   private Value batchNorm(Node node, Attributes attributes) {
     Value x = value(node, 0);
     attributes.require("spatial", 1, 1, "Coppice normalises by channel.");
-    // Files exported for training have it. Inference still uses the running statistics.
+    // Files that were exported for training set this. Coppice's inference uses the running
+    // statistics anyway.
     attributes.ignore("training_mode");
     double epsilon = attributes.real("epsilon", 1e-5);
     double momentum = 1 - attributes.real("momentum", 0.9);
@@ -429,7 +433,7 @@ final class GraphReader {
     return groupNorm(node, attributes, groups);
   }
 
-  /** Every channel is a group. */
+  /** Reads instance normalisation as group normalisation with one group per channel. */
   private Value instanceNorm(Node node, Attributes attributes) {
     return groupNorm(node, attributes, value(node, 0).shape().getFirst());
   }
@@ -464,7 +468,7 @@ final class GraphReader {
 
   private Value maxPool(Node node, Attributes attributes) {
     Windows windows = poolWindows(node, attributes);
-    // Only the second output, the places of the maxima, depends on it. Nobody can use that.
+    // It affects only the second output, the indices of the maxima, which Coppice does not support.
     attributes.ignore("storage_order");
     return value(node, 0).then(new LayerSpec.MaxPool(windows.rows(), windows.columns()));
   }
@@ -502,7 +506,7 @@ final class GraphReader {
         : pooled;
   }
 
-  /** A residual block, a bias, or a part of an activation. */
+  /** Reads an Add as a residual block, a bias, or a part of an activation. */
   private Value add(Node node, Attributes attributes) {
     Tensor constant = constants.getOrDefault(node.input(1), constants.get(node.input(0)));
     if (constant != null) {
@@ -546,8 +550,8 @@ final class GraphReader {
   }
 
   /**
-   * Replaces the first parts by one value if they have been joined before. A DenseNet joins the
-   * results of all layers so far before each layer.
+   * Replaces the first inputs of a Concat by an earlier Concat of the same values. A DenseNet
+   * concatenates the results of all layers so far before each layer.
    */
   private List<Value> shortened(Node node, List<Value> parts) {
     for (int count = parts.size() - 1; count > 1; count--) {
@@ -561,7 +565,10 @@ final class GraphReader {
     return parts;
   }
 
-  /** The logits if these are {@code 1 - sigmoid(z)} and {@code sigmoid(z)}, as scikit-learn has. */
+  /**
+   * Recognises the pair {@code 1 - sigmoid(z)} and {@code sigmoid(z)}, which scikit-learn's binary
+   * classifiers end with. Returns the equivalent two logits.
+   */
   private static Optional<Value> binaryProbabilities(List<Value> parts) {
     Value second = parts.getLast();
     boolean found =
@@ -583,7 +590,7 @@ final class GraphReader {
     return value(node, 0);
   }
 
-  /** Training does not drop anything: local steps are few, and a mask already regularises. */
+  /** Ignores dropout, because local steps are few, and pruning already regularises. */
   private Value dropout(Node node, Attributes attributes) {
     Stream.of("ratio", "seed", "is_test").forEach(attributes::ignore);
     return value(node, 0);

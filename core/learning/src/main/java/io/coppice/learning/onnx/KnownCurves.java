@@ -10,12 +10,13 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /**
- * Recognises activations by their results. In many files, GELU, SiLU and others have no operator of
- * their own, and every exporter decomposes them differently.
+ * Recognises a composed activation by comparing its results at sample points with those of known
+ * ones. In many files, GELU, SiLU and others have no operator of their own, and every exporter
+ * decomposes them differently.
  */
 final class KnownCurves {
 
-  /** Every value as it is. */
+  /** The identity function. */
   static final Activation NOTHING = new Activation(ActivationFunction.LINE, 1, 0);
 
   private static final List<Activation> KNOWN =
@@ -28,7 +29,10 @@ final class KnownCurves {
           new Activation(ActivationFunction.SIGMOID),
           new Activation(ActivationFunction.CLIP, 0, 6));
 
-  /** Constants are float32 in a file, and our error function is good to 1.5e-7. */
+  /**
+   * Allows for the file's float32 constants, and for our approximation of erf, whose error is up to
+   * 1.5e-7.
+   */
   private static final double TOLERANCE = 2e-6;
 
   private static final double[] SAMPLES =

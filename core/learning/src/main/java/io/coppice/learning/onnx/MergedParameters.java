@@ -28,7 +28,7 @@ final class MergedParameters {
     List<Node> nodes = new ArrayList<>();
     for (Node node : graph.nodes()) {
       if (node.type().equals("Identity") && parameters.mayBeCopied(node.input(0))) {
-        // PyTorch keeps the names of merged parameters this way.
+        // PyTorch writes a merged parameter as an Identity of another one, to keep its name.
         parameters.copy(node.input(0), node.output());
       } else {
         nodes.add(node.withInputs(node.inputs().stream().map(parameters::own).toList()));
@@ -37,7 +37,10 @@ final class MergedParameters {
     return graph.with(graph.output(), parameters.constants, nodes);
   }
 
-  /** The name of a tensor that nothing else uses, if it may be copied. */
+  /**
+   * Returns the tensor's name on its first use. Later uses get the name of a fresh copy, if the
+   * tensor may be copied.
+   */
   private String own(String name) {
     if (used.add(name) || !mayBeCopied(name)) {
       return name;
@@ -56,8 +59,8 @@ final class MergedParameters {
   }
 
   /**
-   * Whether a tensor has one value for each channel, or the same value everywhere. Nobody shares
-   * such tensors on purpose without sharing a weight as well.
+   * Whether a tensor has one value for each channel, or the same value everywhere. If such a tensor
+   * is shared but no weight matrix is, the exporter has merged it, not the author.
    */
   private boolean mayBeCopied(String name) {
     TensorProto tensor = constants.get(name);

@@ -15,11 +15,11 @@ import java.util.Set;
 
 /**
  * The first layers of MobileNetV1 (Howard et al., 2017, arXiv:1704.04861), with Google's weights
- * from ImageNet. Each takes red, green and blue from 0 to 1.
+ * from ImageNet. Each variant takes RGB images with values from 0 to 1.
  */
 /*
- * The short ones end after the depthwise layer of block 7, which adds a layer of features for almost
- * no weights.
+ * The SHORT variants end after the depthwise layer of block 7, which adds a layer of features for
+ * almost no weights.
  */
 public enum MobileNet {
   /** Width 0.5, up to block 11 of 13. It gives 256 features. */
@@ -39,11 +39,11 @@ public enum MobileNet {
   private static final int MIN_SIDE = 32;
   private static final int MAX_SIDE = 1024;
 
-  /** The outputs of the stem, and then of each block, at width 1. */
+  /** The output channels of the stem, and then of each block, at width 1. */
   private static final List<Integer> CHANNELS =
       List.of(32, 64, 128, 128, 256, 256, 512, 512, 512, 512, 512, 512);
 
-  /** Blocks that halve the maps, counted from 1. */
+  /** The blocks with stride 2, counted from 1. */
   private static final Set<Integer> STRIDED = Set.of(2, 4, 6);
 
   /** Replaces a weight of 0, which would count as pruned. */
@@ -61,12 +61,12 @@ public enum MobileNet {
     this.sha256 = sha256;
   }
 
-  /** The makers' file, in the format of TensorFlow Lite. */
+  /** Where to download Google's weights, in the format of TensorFlow Lite. */
   public URI address() {
     return URI.create(FILES + "mobilenet_v1_" + width + "_" + trainedSide + "_quant.tflite");
   }
 
-  /** The digest of that file. */
+  /** The SHA-256 of the file at {@link #address}, in hexadecimal. */
   public String sha256() {
     return sha256;
   }
@@ -84,10 +84,10 @@ public enum MobileNet {
   }
 
   /**
-   * Converts the makers' file: its 8-bit weights become float32.
+   * Builds the network from Google's file, whose 8-bit weights become float32.
    *
-   * @param file whose {@link #sha256} the caller has checked
-   * @throws IllegalArgumentException unless it {@link #takes} the input
+   * @param file the file's content, whose {@link #sha256} the caller has checked
+   * @throws IllegalArgumentException unless the network {@link #takes} the input
    */
   public Backbone of(byte[] file, Shape input) {
     return new Builder(Optional.of(new TfLiteFile(file)), input).build();
@@ -162,7 +162,10 @@ public enum MobileNet {
       return graph.getNode(graph.getNodeCount() - 1).getOutput(0);
     }
 
-    /** With ReLU6. As in TensorFlow, an odd padding has more below and right. */
+    /**
+     * Appends a convolution and a ReLU6. As in TensorFlow, an odd padding has its extra pixel below
+     * and on the right.
+     */
     private void convolution(String name, int outputs, int kernel, int stride, int groups) {
       int layer = layers++;
       int inputs = maps.channels() / groups;
@@ -189,7 +192,10 @@ public enum MobileNet {
     }
   }
 
-  /** Turns [filters, taps, channels] into [filters, channels, taps]. */
+  /**
+   * Reorders weights from [filters, kernel positions, channels] to [filters, channels, kernel
+   * positions], and replaces zeros.
+   */
   private static float[] channelsFirst(float[] weights, int taps, int channels) {
     float[] turned = new float[weights.length];
     for (int i = 0; i < turned.length; i++) {

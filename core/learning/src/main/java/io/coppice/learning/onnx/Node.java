@@ -48,7 +48,10 @@ record Node(
         .orElse("");
   }
 
-  /** The module that the operator belongs to, or its own name if the file does not tell. */
+  /**
+   * The PyTorch module that the operator belongs to, or the node's own name if the file does not
+   * say.
+   */
   String module() {
     String own = name.isEmpty() ? output() : name;
     return own.replaceAll("^/|/(node_\\w+|" + Pattern.quote(type) + "(_\\d+)?)$", "");
@@ -59,7 +62,7 @@ record Node(
     return new Node(type, name, others, outputs, attributes);
   }
 
-  /** Another operator that computes the same value, without attributes. */
+  /** Returns a node of another type with the same name and first output, and without attributes. */
   Node replacedBy(String other, List<String> otherInputs) {
     return new Node(other, name, otherInputs, List.of(output()), Map.of());
   }
@@ -71,7 +74,7 @@ record Node(
     return new Node(type, name, inputs, List.of(output()), others);
   }
 
-  /** The node for a file. Comments are left out. */
+  /** Converts the node back to ONNX, without its doc strings. */
   NodeProto toProto() {
     return NodeProto.newBuilder()
         .setOpType(type)

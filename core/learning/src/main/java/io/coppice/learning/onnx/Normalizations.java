@@ -25,7 +25,10 @@ import java.util.stream.LongStream;
  */
 final class Normalizations {
 
-  /** Stands for the node that computes a constant, the input or nothing at all. */
+  /**
+   * A null object for the producer of a value that no node computes: a constant, the input, or a
+   * missing value.
+   */
   private static final Node NONE = new Node("", "", List.of(), List.of(), Map.of());
 
   private final Graph graph;
@@ -49,7 +52,9 @@ final class Normalizations {
     return graph.with(replacements);
   }
 
-  /** The layer normalisation whose last node this is. */
+  /**
+   * Returns one LayerNormalization node for the pattern that ends in {@code sum}, or {@link #NONE}.
+   */
   private Node layerNormalization(Node sum) {
     Node product = producer(computed(sum));
     Node quotient = producer(computed(product));
@@ -87,8 +92,8 @@ final class Normalizations {
   }
 
   /**
-   * The group normalisation whose last node this is. Its last input is the shape of its result if
-   * that is a constant.
+   * Returns one GroupNormalization node for the pattern that ends in {@code sum}, or {@link #NONE}.
+   * The node gets a fourth input with the shape of its result, if that is a constant.
    */
   private Node groupNormalization(Node sum) {
     Node product = producer(computed(sum));
@@ -156,7 +161,7 @@ final class Normalizations {
     return isConstant(mean.input(1)) ? tensor(mean.input(1)).integers() : List.of();
   }
 
-  /** Whether these are -k, ..., -2, -1. */
+  /** Whether these are the last axes, written as -k, ..., -2, -1. */
   private static boolean areLast(List<Long> axes) {
     return !axes.isEmpty() && axes.equals(LongStream.range(-axes.size(), 0).boxed().toList());
   }
@@ -174,7 +179,10 @@ final class Normalizations {
     return graph.constants().containsKey(value) || isReshapedConstant(producer(value));
   }
 
-  /** Without folding of constants, PyTorch gives scale and bias their shape in the graph. */
+  /**
+   * Whether a node only unsqueezes a constant. Without constant folding, PyTorch reshapes scale and
+   * bias that way.
+   */
   private boolean isReshapedConstant(Node node) {
     return node.type().equals("Unsqueeze")
         && node.inputs().stream().allMatch(graph.constants()::containsKey);
@@ -188,19 +196,25 @@ final class Normalizations {
         : Folding.evaluate(node, node.inputs().stream().map(this::tensor).toList());
   }
 
-  /** The constant of a node that has one constant and one other input; otherwise empty. */
+  /**
+   * The name of a node's constant input, if exactly one of its two inputs is constant; otherwise
+   * empty.
+   */
   private String constant(Node node) {
     boolean first = isConstant(node.input(0));
     return first == isConstant(node.input(1)) ? "" : node.input(first ? 0 : 1);
   }
 
-  /** The other input of such a node. */
+  /**
+   * The name of a node's variable input, if exactly one of its two inputs is constant; otherwise
+   * empty.
+   */
   private String computed(Node node) {
     String constant = constant(node);
     return constant.isEmpty() ? "" : node.input(constant.equals(node.input(0)) ? 1 : 0);
   }
 
-  /** NaN if the value is no single constant. */
+  /** The value of a constant with one element; otherwise NaN. */
   private double scalar(String value) {
     if (!isConstant(value)) {
       return Double.NaN;

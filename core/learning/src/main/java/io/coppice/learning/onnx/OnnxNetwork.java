@@ -26,23 +26,34 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
-/** A classifier from an ONNX file, as layers. */
+/**
+ * A network from an ONNX file, converted to Coppice's layers. It keeps the original graph, so that
+ * trained weights can be written back into it.
+ */
 public final class OnnxNetwork {
 
   private static final LayerSpec SIGMOID = new LayerSpec.Activation(ActivationFunction.SIGMOID);
 
   private static final int MANY_CONVOLUTIONS = 6;
 
-  /** Metadata with the {@link Loss} that a model was trained with. */
+  /** The metadata key for the {@link Loss} that a model was trained with. */
   public static final String LOSS = "coppice.loss";
 
-  /** Metadata that credits pretrained weights. All models that are made from a file keep it. */
+  /**
+   * The metadata key that credits pretrained weights. All models that are made from a file keep it.
+   */
   public static final String SOURCE = "coppice.source";
 
-  /** Images with their channels last, as Keras has them. */
+  /**
+   * The transposition with which a network begins if its images have their channels last, as in
+   * Keras.
+   */
   private static final LayerSpec CHANNELS_FIRST = new LayerSpec.Transpose(2, 0, 1);
 
-  /** Bytes of a graph without weights. A network of a thousand layers needs half a megabyte. */
+  /**
+   * The largest graph in bytes, without weights. A network of a thousand layers needs half a
+   * megabyte.
+   */
   private static final int MAX_GRAPH_BYTES = 4 << 20;
 
   private final Map<String, String> metadata;
@@ -59,7 +70,7 @@ public final class OnnxNetwork {
   /** For every tensor of the layout, where it is in the file. */
   private final List<Tensor.Origin> origins;
 
-  /** What the graph reshapes, by the name of the result. */
+  /** Each Reshape of the graph, by the name of its output. */
   private final Map<String, GraphReader.Reshaped> reshapes;
 
   /**
@@ -94,12 +105,15 @@ public final class OnnxNetwork {
         file,
         (model, name) -> {
           OnnxNetwork network = keepsName ? of(model) : new OnnxNetwork(model, name);
-          network.parameters(); // refuses broken ones while the file's name is at hand
+          network.parameters(); // checks the weights now, so that an error can name the file
           return network;
         });
   }
 
-  /** Gives a reader the file's model and name, and names the file in its errors. */
+  /**
+   * Parses a file, and passes its model and name to {@code reader}. Errors are rethrown with the
+   * file's path.
+   */
   static <T> T reading(Path file, BiFunction<ModelProto, String, T> reader) {
     try {
       return reader.apply(OnnxSource.read(file), name(file));
@@ -112,7 +126,10 @@ public final class OnnxNetwork {
     }
   }
 
-  /** How a file's model prepares its data; empty if Coppice did not export it from a table. */
+  /**
+   * The preprocessing that Coppice has stored in an exported file's metadata; empty for files from
+   * elsewhere.
+   */
   public static Optional<DataSpec> preparation(Path file) {
     return PreparationGraph.data(OnnxSource.read(file));
   }
@@ -121,12 +138,12 @@ public final class OnnxNetwork {
     return Loss.SQUARED_ERROR.name().equals(metadata.get(LOSS));
   }
 
-  /** What the file says about itself. */
+  /** The metadata properties of the ONNX file. */
   public Map<String, String> metadata() {
     return metadata;
   }
 
-  /** The file's name without its ending. */
+  /** The file's name without {@code .onnx}. */
   private static String name(Path file) {
     return file.getFileName().toString().replaceFirst("(?i)\\.onnx$", "");
   }
@@ -136,9 +153,10 @@ public final class OnnxNetwork {
   }
 
   /**
-   * Reads the graph of an architecture. It may come from anybody.
+   * Parses a serialised graph without weights, as an {@link Architecture} holds it. The bytes are
+   * not trusted.
    *
-   * @throws IllegalArgumentException if Coppice has no layers for it
+   * @throws IllegalArgumentException if they are invalid, or Coppice has no layers for them
    */
   public static OnnxNetwork of(ByteBuffer graph) {
     checkArgument(
@@ -199,7 +217,7 @@ public final class OnnxNetwork {
         .toList();
   }
 
-  /** The layers, for samples as the file has them. */
+  /** The layers, for inputs in the file's own order of axes. */
   public LayerStack stack() {
     return stack;
   }
@@ -310,7 +328,8 @@ public final class OnnxNetwork {
   }
 
   /**
-   * PyTorch renames the weights that it has folded. Other exporters do not, but a network of many
+   * Guesses whether the export has folded batch normalisation into the convolutions. PyTorch
+   * renames the weights that it has folded. Other exporters do not, but a network of many
    * convolutions rarely comes without any normalisation.
    */
   private boolean hasFoldedNormalisation() {
@@ -324,7 +343,7 @@ public final class OnnxNetwork {
     return !normalises && (renamed || convolutions >= MANY_CONVOLUTIONS);
   }
 
-  /** What the file does with the logits. */
+  /** The operator that the file applies to the logits, such as a softmax. */
   public Ending ending() {
     return ending;
   }
@@ -334,18 +353,18 @@ public final class OnnxNetwork {
     return binary;
   }
 
-  /** The shape of a sample as the file has it. */
+  /** The shape of the file's input, without the batch. */
   public List<Integer> sampleShape() {
     return graph.sampleShape();
   }
 
-  /** The batch size that the file is for; 0 for any. */
+  /** The file's fixed batch size; 0 if it is dynamic. */
   public int batch() {
     return graph.batch();
   }
 
   /**
-   * The loss that the network is for.
+   * The training loss that the file's last operator implies.
    *
    * @param defaultLoss the loss for a file that ends in logits
    */
@@ -382,7 +401,7 @@ public final class OnnxNetwork {
   }
 
   /**
-   * Parameters as the file has them: by the name of their tensor, and in its order.
+   * Splits parameters into the file's tensors, by name, and transposed where the file has them so.
    *
    * @param parameters in layout order
    */
@@ -420,13 +439,17 @@ public final class OnnxNetwork {
     return metadata.containsKey(SOURCE) || metadata.containsKey(Backbone.HEAD);
   }
 
-  /** Index in the file of a value of a matrix. */
+  /**
+   * Converts a row-major index into a matrix to the index in the file, which may store it
+   * transposed.
+   */
   private static int inFile(int index, int rows, int columns, Tensor.Origin origin) {
     return origin.transposed() ? index % columns * rows + index / columns : index;
   }
 
   /**
-   * What the file computes.
+   * Converts logits to the outputs that an ONNX runtime would give for the file, by applying its
+   * {@link #ending}.
    *
    * @param logits what {@link #stack} computes for some samples, row-major
    */

@@ -29,7 +29,7 @@ final class OnnxSource {
   /** The limit of Protocol Buffers. */
   private static final long MAX_BYTES = Integer.MAX_VALUE;
 
-  /** Reading a network and predicting with it hold about so many copies of its weights. */
+  /** About this many copies of the weights are in memory while a network is read and used. */
   private static final int COPIES = 6;
 
   private OnnxSource() {}
@@ -69,7 +69,10 @@ final class OnnxSource {
     }
   }
 
-  /** A small file can stand for many weights, so this check comes before they are allocated. */
+  /**
+   * Throws if so many weights would not fit into the heap. Call it before allocating them, because
+   * a small packed file can expand to many weights.
+   */
   static void checkMemory(long weights) {
     long most = Math.min(MAX_BYTES, Runtime.getRuntime().maxMemory() / COPIES) / Float.BYTES;
     checkArgument(

@@ -25,16 +25,18 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Stores the weights of an ONNX graph as small integers, with a bitmap where many are pruned.
- * Standard operators restore the float32 tensors, so a runtime needs nothing of Coppice.
+ * Stores the weights of an ONNX graph as small integers ("levels"), with a bitmap of the active
+ * ones if many are pruned. Standard operators restore the float32 tensors, so a runtime needs
+ * nothing of Coppice.
  */
 /*
  * ONNX Runtime computes Cast and Mul once when it loads a file, but DequantizeLinear in every call.
  * It keeps all intermediate tensors until it has computed the last one, so unpacking in blocks
  * would save nothing. Instead, the intermediate tensors are few, and have small types.
  *
- * Reading interprets no operator. It builds a tensor's nodes again from its constants, and refuses
- * a file that has other ones. So a file cannot mean one thing here and another in a runtime.
+ * To read a file, we do not interpret its unpacking operators. We rebuild the expected nodes from
+ * the constants, and refuse a file whose nodes differ. So a file cannot mean one thing here and
+ * another in a runtime.
  */
 public final class PackedWeights {
 
@@ -43,10 +45,13 @@ public final class PackedWeights {
    */
   private static final Pattern PART = Pattern.compile("(~p\\d+)[A-Za-z]");
 
-  /** Levels of which all are active, or of which a bitmap tells the places. */
+  /**
+   * The suffix of a tensor of levels that all belong to active weights. If some weights are pruned,
+   * a bitmap gives the positions.
+   */
   private static final String ACTIVE = "A";
 
-  /** Levels among which 0 is a pruned weight. */
+  /** The suffix of a tensor of levels in which 0 means a pruned weight. */
   private static final String WITH_ZEROS = "Z";
 
   private static final String BITMAP = "B";
@@ -66,8 +71,8 @@ public final class PackedWeights {
   /**
    * How an initialiser holds the weights of a layer.
    *
-   * @param rows the layer's output channels or neurons
-   * @param transposed whether they are the tensor's last axis, and not its first
+   * @param rows the number of the layer's output channels or neurons
+   * @param transposed whether the outputs are the tensor's last axis, and not its first
    */
   public record Matrix(int rows, boolean transposed) {}
 
@@ -80,10 +85,10 @@ public final class PackedWeights {
   }
 
   /**
-   * Gives each weight tensor its smallest form: floats, levels, or levels with a bitmap.
+   * Replaces each weight tensor by its smallest form: floats, levels, or levels with a bitmap.
    *
-   * @param model with finite weights, of which only the pruned ones are 0
-   * @param matrices by the names of the initialisers to pack
+   * @param model changed in place. Its weights must be finite, and only the pruned ones may be 0
+   * @param matrices the initialisers to pack, by name
    * @param precision 8 or 16 bits
    */
   public static void pack(
@@ -307,7 +312,8 @@ public final class PackedWeights {
   }
 
   /**
-   * Finds the set bits with a table of all bytes, because BitShift fails in OpenCV and OpenVINO.
+   * Emits nodes that list the bitmap's set bits. They use a lookup table of all 256 bytes, because
+   * BitShift fails in OpenCV and OpenVINO.
    */
   private String positions(ByteString bitmap) {
     String all = node("Reshape", node("Range", int32(0), int32(256), int32(1)), int64(256L, 1L));

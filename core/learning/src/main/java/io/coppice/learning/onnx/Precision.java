@@ -12,12 +12,10 @@ public enum Precision {
     this.bytes = bytes;
   }
 
-  /** The bytes of one weight. */
   public int bytes() {
     return bytes;
   }
 
-  /** The bits of one weight. */
   public int bits() {
     return Byte.SIZE * bytes;
   }

@@ -27,8 +27,8 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * The preparation of a table as the first part of an ONNX graph, so that the model takes the cells
- * as they are. A later import removes it again, and knows the columns and classes.
+ * A table's preprocessing as the first part of an ONNX graph, so that the model takes raw cells. An
+ * import removes this part again, and reads the columns and classes from the metadata.
  */
 /*
  *  If all columns are numbers, the graph has one input 'features'. Otherwise every column is an
@@ -37,7 +37,10 @@ import java.util.function.Function;
  */
 public final class PreparationGraph {
 
-  /** Metadata with the {@link DataSpec}, also of a model without its preparation. */
+  /**
+   * The metadata key for the {@link DataSpec} as JSON. A file has it even if its graph leaves out
+   * the preprocessing.
+   */
   public static final String METADATA = "coppice.data";
 
   private static final String PREFIX = "prepare/";
@@ -47,7 +50,7 @@ public final class PreparationGraph {
   private final GraphProto.Builder graph;
   private final ValueInfoProto input;
 
-  /** Rows that make a sample. */
+  /** The number of consecutive rows in a sample; more than 1 for time series. */
   private final int length;
 
   private final Set<String> names = new HashSet<>();
@@ -62,9 +65,9 @@ public final class PreparationGraph {
   }
 
   /**
-   * Lets a model take the cells of a table.
+   * Prepends the preprocessing to a model, unless its data have no columns.
    *
-   * @param length rows that make a sample
+   * @param length the number of consecutive rows in a sample
    */
   public static void add(ModelProto.Builder model, DataSpec data, int length) {
     if (data.columns().isEmpty()) {
@@ -104,7 +107,10 @@ public final class PreparationGraph {
     return scaled(addInput(FEATURES, DataType.FLOAT_VALUE, columns.size()), columns);
   }
 
-  /** Every column becomes [batch, inputs, rows]; together they are the samples. */
+  /**
+   * Gives each column its own graph input, encodes it as [batch, inputs, rows], and concatenates
+   * the results.
+   */
   private String columns(List<Feature> columns) {
     List<String> parts = new ArrayList<>();
     for (Feature column : columns) {
@@ -140,7 +146,10 @@ public final class PreparationGraph {
     return node("Where", own + "/filled", missing(name, cells, columns), fills, x);
   }
 
-  /** Whether each cell is NaN, or one of its column's gaps. */
+  /**
+   * Emits nodes that test whether each cell is NaN, or one of its column's codes for a missing
+   * value.
+   */
   private String missing(String name, String cells, List<Feature.Number> columns) {
     String missing = node("IsNaN", PREFIX + name + "/missing", cells);
     List<List<Double>> gaps =
@@ -192,9 +201,9 @@ public final class PreparationGraph {
   }
 
   /**
-   * Adds an input of [batch, count], or [batch, count, rows] for windows.
+   * Adds an input of [batch, count], or [batch, count, rows] for time series.
    *
-   * @return its name, which differs from the wanted one if the network has something else with it
+   * @return its name, with underscores appended if the graph already uses the wanted one
    */
   private String addInput(String wanted, int type, int count) {
     String name = wanted;
@@ -218,7 +227,7 @@ public final class PreparationGraph {
     return addNode(type, output, inputs).addAttribute(Protos.integer("axis", 1)).getOutput(0);
   }
 
-  /** One value per input, for each row of a sample. */
+  /** Adds a constant with one value per input, shaped to broadcast over the rows of a sample. */
   private <T> String values(String name, List<T> inputs, Function<T, Float> part) {
     float[] values = floats(inputs.size(), i -> part.apply(inputs.get(i)));
     return constant(name, values, length == 1 ? List.of(values.length) : List.of(values.length, 1));
@@ -234,7 +243,7 @@ public final class PreparationGraph {
     return PREFIX + name;
   }
 
-  /** The preparation that a model was exported with. */
+  /** The preprocessing in a model's metadata; empty if it has none. */
   static Optional<DataSpec> data(ModelProto model) {
     String json = Protos.toMap(model.getMetadataPropsList()).get(METADATA);
     return Optional.ofNullable(json).map(PreparationGraph::read);
@@ -250,7 +259,7 @@ public final class PreparationGraph {
     }
   }
 
-  /** The network alone, for import. Models from elsewhere stay as they are. */
+  /** Returns the model without its preprocessing. A model that has none is returned unchanged. */
   static ModelProto remove(ModelProto model) {
     GraphProto graph = model.getGraph();
     if (graph.getNodeList().stream().noneMatch(node -> node.getName().startsWith(PREFIX))

@@ -19,17 +19,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Makes the parts of ONNX graphs. */
+/** Builds the Protocol Buffers messages that ONNX graphs consist of. */
 public final class Protos {
 
   private Protos() {}
 
-  /** An attribute of a node. */
+  /** A node's attribute of type INT. */
   public static AttributeProto integer(String name, long value) {
     return AttributeProto.newBuilder().setName(name).setType(AttributeType.INT).setI(value).build();
   }
 
-  /** An attribute of a node. */
+  /** A node's attribute of type INTS. */
   public static AttributeProto integers(String name, long... values) {
     return AttributeProto.newBuilder()
         .setName(name)
@@ -38,7 +38,7 @@ public final class Protos {
         .build();
   }
 
-  /** An attribute of a node. */
+  /** A node's attribute of type FLOAT. */
   public static AttributeProto real(String name, double value) {
     return AttributeProto.newBuilder()
         .setName(name)
@@ -48,9 +48,9 @@ public final class Protos {
   }
 
   /**
-   * An input or output: a batch of any size.
+   * Declares a graph's input or output with a dynamic batch size.
    *
-   * @param type a {@link DataType}
+   * @param type the number of a {@link DataType}
    */
   public static ValueInfoProto batch(String name, int type, Collection<Integer> sampleShape) {
     TensorShapeProto.Builder shape =
@@ -64,14 +64,14 @@ public final class Protos {
         .build();
   }
 
-  /** A constant of float32, with the values from an offset on. */
+  /** A float32 constant with {@code size} values, starting at {@code offset}. */
   public static TensorProto tensor(
       String name, List<Integer> shape, float[] values, int offset, int size) {
     return TensorProto.newBuilder()
         .setName(name)
         .setDataType(DataType.FLOAT_VALUE)
         .addAllDims(shape.stream().map(Integer::longValue).toList())
-        // Safe: nothing else has the buffer.
+        // Wrapping without a copy is safe, because nothing else refers to the buffer.
         .setRawData(UnsafeByteOperations.unsafeWrap(Encoding.FLOAT32.encode(values, offset, size)))
         .build();
   }
@@ -92,7 +92,7 @@ public final class Protos {
         .addOutput(output);
   }
 
-  /** A constant vector of whole numbers. */
+  /** A constant vector of int64. */
   static TensorProto vector(String name, List<Long> values) {
     return TensorProto.newBuilder()
         .setName(name)

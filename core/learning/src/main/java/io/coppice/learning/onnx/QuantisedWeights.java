@@ -14,10 +14,16 @@ import java.util.stream.IntStream;
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record QuantisedWeights(short[] levels, float[] scales) {
 
-  /** An active weight of level 0 gets this level, because a weight of 0 counts as pruned. */
+  /**
+   * Replaces level 0 of an active weight when it is restored, because a weight of exactly 0 counts
+   * as pruned.
+   */
   private static final float NEARLY_ZERO = 0x1p-24f;
 
-  /** A weight may be rounded the other way if it is so many steps from the nearest level. */
+  /**
+   * A weight may be rounded away from its nearest level only if it is more than this many steps
+   * from it.
+   */
   private static final double CLOSE_CALL = 0.2;
 
   /** Keeps all weights above the subnormal numbers, with which processors are slow. */
@@ -52,8 +58,9 @@ public record QuantisedWeights(short[] levels, float[] scales) {
   }
 
   /**
-   * Rounds the closest calls of a row the other way, until its errors cancel. Inputs are positive
-   * after a ReLU, so the sum of the errors would shift the output (Guo et al., "SQuant", 2022).
+   * Rounds a row's most ambiguous weights the other way, until its rounding errors sum to about 0.
+   * Inputs are positive after a ReLU, so a net error would shift the output (Guo et al., "SQuant",
+   * 2022).
    */
   private static void cancel(double[] errors, short[] levels, int first) {
     long excess = Math.round(Arrays.stream(errors).sum());

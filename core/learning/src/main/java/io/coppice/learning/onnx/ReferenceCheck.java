@@ -37,7 +37,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
   private static final double MAX_FOR_OUTPUTS = 1e-4;
   private static final double MAX_AFTER_TRAINING = 1e-3;
 
-  /** Whether rounding explains the differences. */
+  /** Whether all differences are small enough to be rounding errors. */
   public boolean agrees() {
     return outputs <= MAX_FOR_OUTPUTS
         && losses.orElse(0) <= MAX_AFTER_TRAINING
@@ -91,12 +91,15 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     return difference(results, expected, 0);
   }
 
-  /** The largest distance, by the largest expected value or {@code least}. */
+  /**
+   * The largest absolute difference, divided by the largest absolute expected value, or by {@code
+   * least} if that is larger.
+   */
   private static double difference(float[] actual, double[] expected, double least) {
     double distance = 0;
     double largest = least;
     for (int i = 0; i < actual.length; i++) {
-      // NaN never agrees.
+      // A NaN counts as an infinite difference.
       double own = Math.abs(actual[i] - expected[i]);
       distance = Double.isNaN(own) ? Double.POSITIVE_INFINITY : Math.max(distance, own);
       largest = Math.max(largest, Math.abs(expected[i]));
@@ -104,7 +107,10 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     return distance == 0 ? 0 : distance / largest;
   }
 
-  /** Does the steps, and returns the largest difference of a loss. */
+  /**
+   * Repeats the reference's SGD steps on {@code parameters} in place, and returns the largest
+   * difference of a loss.
+   */
   private static double train(OnnxNetwork network, float[] parameters, NumpyArrays arrays) {
     LayerStack stack = network.stack();
     Loss loss = network.loss(Loss.SOFTMAX_CROSS_ENTROPY);

@@ -22,6 +22,8 @@ final class Scalings {
   private Scalings() {}
 
   /**
+   * Reads an operator between the network's input and a per-channel constant as a scaling layer.
+   *
    * @param operator takes a value, and then its constant
    * @throws IllegalArgumentException if this does not scale the input by channel
    */
@@ -62,7 +64,7 @@ final class Scalings {
             });
   }
 
-  /** Whether a constant has one value for every index of an axis of samples. */
+  /** Whether a constant varies along exactly this axis of a sample, under ONNX's broadcasting. */
   private static boolean isAlong(int axis, Tensor constant, Value x) {
     int missing = x.shape().size() - constant.shape().size();
     return missing >= -1

@@ -13,9 +13,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Reads what scikit-learn's converter adds to a network: an output with the predicted class, a list
- * of dictionaries instead of probabilities, and a scaler with an operator of its own. Missing
- * values never reach a network, so nothing fills them here.
+ * Handles what scikit-learn's converter adds to a network: an output with the predicted class, a
+ * list of dictionaries instead of probabilities, a scaler and an imputer. The imputer is dropped,
+ * because Coppice fills missing values before they reach a network.
  */
 final class ScikitLearn {
 

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** Reads operators that change the shape of samples, or where values are, but no values. */
+/** Reads operators that reshape, transpose or pad samples without changing their values. */
 final class ShapeOperators {
 
   static final Map<String, GraphReader.Operator> OPERATORS =
@@ -109,7 +109,7 @@ final class ShapeOperators {
     if (axes.equals(IntStream.range(-1, rank).boxed().toList())) {
       return x;
     }
-    // A signal is an image of one row.
+    // A one-dimensional signal is treated as an image of one row.
     LayerSpec.Transpose layer =
         rank == 2
             ? new LayerSpec.Transpose(2, 1, 0)
@@ -117,7 +117,7 @@ final class ShapeOperators {
     return transposed(x, layer);
   }
 
-  /** A transposition that undoes the one before leaves neither. */
+  /** Appends a transposition. If it undoes the one before, both are dropped. */
   static Value transposed(Value x, LayerSpec.Transpose layer) {
     return x.layer() instanceof LayerSpec.Transpose earlier && layer.undoes(earlier)
         ? x.parent()
@@ -172,7 +172,7 @@ final class ShapeOperators {
         : reader.has(node, 1) ? reader.constant(node, 1).integers() : List.of();
   }
 
-  /** Axes counted from the first, ascending. Negative ones count from the end. */
+  /** Converts negative axes, which count from the end, to positive ones, and sorts them. */
   static List<Integer> placed(List<Long> axes, int rank) {
     return axes.stream()
         .map(axis -> Math.toIntExact(axis < 0 ? axis + rank : axis))

@@ -19,12 +19,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The user's graph for storage and export. It keeps names, operators and the order of axes, but is
- * for inference with any batch size, without unused parts.
+ * Prepares the user's graph for the log and for export. It keeps names, operators and the order of
+ * axes. But it is set to inference, takes any batch size, and loses its unused parts.
  */
 final class StoredGraph {
 
-  /** From this version of the format on, initialisers need not be inputs. */
+  /** From this IR version on, initialisers need not be listed as inputs. */
   private static final int MIN_FORMAT = 4;
 
   private StoredGraph() {}
@@ -33,8 +33,9 @@ final class StoredGraph {
    * The graph without its weights.
    *
    * @param name of the network
-   * @param file gives the version of the format, and the source of the weights
-   * @param read what was read from it
+   * @param file the original model, which gives the IR version and the credit for pretrained
+   *     weights
+   * @param read what {@link GraphReader} found in the graph
    * @param weights names of the tensors that are trained
    */
   static ModelProto of(
@@ -127,7 +128,10 @@ final class StoredGraph {
     return resized.build();
   }
 
-  /** The shape after a Reshape, in which 0 keeps a size and -1 stands for what is left. */
+  /**
+   * A Reshape's target shape that stays valid with fewer channels: 0 copies an input size, and -1
+   * is inferred.
+   */
   private static TensorProto relative(String name, GraphReader.Reshaped reshaped) {
     List<Integer> to = new ArrayList<>(reshaped.to());
     int rest = IntStream.range(0, to.size()).filter(axis -> to.get(axis) > 1).max().orElse(0);
@@ -153,7 +157,7 @@ final class StoredGraph {
   }
 
   /**
-   * A graph with weights.
+   * Fills weights into a stored graph.
    *
    * @param weights by the name of their tensor
    */
@@ -162,7 +166,7 @@ final class StoredGraph {
     for (TensorProto.Builder tensor : filled.getGraphBuilder().getInitializerBuilderList()) {
       float[] values = weights.get(tensor.getName());
       if (values != null) {
-        // Safe: nothing else has the buffer.
+        // Wrapping without a copy is safe, because nothing else refers to the buffer.
         tensor.setRawData(
             UnsafeByteOperations.unsafeWrap(Encoding.FLOAT32.encode(values, 0, values.length)));
       }

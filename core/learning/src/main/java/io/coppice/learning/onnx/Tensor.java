@@ -17,24 +17,27 @@ import java.util.stream.IntStream;
  * A constant of a graph. Numbers are doubles, whatever their type in the file. {@link #BATCH}
  * stands for the batch size, which is not known.
  *
- * @param whole whether the values are whole numbers: their quotients are, too
- * @param origin null if the values are computed from others
+ * @param whole whether the type is an integer, so that division truncates
+ * @param origin null if the values are computed from other constants
  */
 record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Origin origin) {
 
   /** The batch size in a computed shape. */
   static final double BATCH = Double.NaN;
 
-  /** Most values of a tensor that is computed with. Shapes and parameters of nodes are small. */
+  /**
+   * The most values in a tensor that constant folding works on. It needs only small ones, such as
+   * shapes.
+   */
   static final int MAX_VALUES = 1 << 12;
 
-  /** Types of weights. */
+  /** The data types that weights may have. */
   private static final List<Integer> FLOATS = List.of(DataType.FLOAT_VALUE, DataType.FLOAT16_VALUE);
 
   /**
-   * A tensor of the file that a constant is made of.
+   * The initialiser that a constant comes from.
    *
-   * @param transposed whether rows and columns were exchanged since
+   * @param transposed whether the constant is the transpose of that initialiser
    */
   record Origin(String initializer, boolean transposed) {}
 
@@ -87,7 +90,7 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     return source.get();
   }
 
-  /** The values as whole numbers. None may be {@link #BATCH}. */
+  /** The values as integers. Throws if one is {@link #BATCH}. */
   List<Long> integers() {
     checkArgument(
         Arrays.stream(values()).noneMatch(Double::isNaN),
@@ -95,7 +98,7 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     return Arrays.stream(values()).mapToObj(v -> (long) v).toList();
   }
 
-  /** The value of a tensor that has one. */
+  /** The value of a tensor with a single element. */
   double value() {
     return values()[0];
   }
@@ -107,7 +110,10 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     return new Tensor(other, whole, source, origin);
   }
 
-  /** Casts the values to whole numbers, or leaves them as they are. */
+  /**
+   * Casts to an integer type, which truncates the values, or to a floating-point type, which keeps
+   * them.
+   */
   Tensor as(boolean wholeNumbers) {
     return wholeNumbers == whole
         ? this
@@ -138,7 +144,10 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
   /** The values of a tensor in a file, one by one. */
   private record Stored(int count, IntToDoubleFunction values) {
 
-    /** Checks that all values are there, because a few bytes may claim any size. */
+    /**
+     * Checks that the tensor holds as many values as its shape says, because a few bytes may claim
+     * any size.
+     */
     static Stored of(TensorProto proto) {
       Stored stored = proto.getRawData().isEmpty() ? typed(proto) : raw(proto);
       int size = size(proto.getDimsList().stream().map(Math::toIntExact).toList());
@@ -178,7 +187,10 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     }
   }
 
-  /** The number of values of a float tensor, which are all there. */
+  /**
+   * The number of values of a float tensor. Throws if it has another type, or its data do not match
+   * its shape.
+   */
   static int floatCount(TensorProto proto) {
     if (!FLOATS.contains(proto.getDataType())) {
       throw wrongType(proto);
@@ -186,7 +198,7 @@ record Tensor(List<Integer> shape, boolean whole, Supplier<double[]> source, Ori
     return Stored.of(proto).count();
   }
 
-  /** The values of a float tensor, however large. */
+  /** The values of a float tensor, without the limit of {@link #MAX_VALUES}. */
   static float[] floats(TensorProto proto) {
     float[] values = new float[floatCount(proto)];
     IntToDoubleFunction stored = Stored.of(proto).values();

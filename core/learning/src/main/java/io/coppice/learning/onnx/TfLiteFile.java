@@ -27,7 +27,10 @@ final class TfLiteFile {
     bytes = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** In the order filter, row, column, channel. A depthwise convolution has one filter. */
+  /**
+   * An operator's weights as {@code [filter, row, column, channel]}. A depthwise convolution has
+   * one filter.
+   */
   float[] weights(int operator) {
     return dequantised(operator, 1, Byte.BYTES);
   }
@@ -57,12 +60,18 @@ final class TfLiteFile {
     return values;
   }
 
-  /** The position of an element of four bytes in a table's vector, which starts with its length. */
+  /**
+   * The byte position of an element in a table's vector. Elements have four bytes, and follow the
+   * vector's length.
+   */
   private int element(int table, int field, int index) {
     return follow(field(table, field)) + Integer.BYTES * (1 + index);
   }
 
-  /** A table points back to its vtable, which has two sizes and then the offsets of the fields. */
+  /**
+   * The byte position of a table's field. A table points back to its vtable, which has two sizes
+   * and then the offsets of the fields.
+   */
   private int field(int table, int field) {
     return table + bytes.getShort(table - bytes.getInt(table) + Short.BYTES * (2 + field));
   }

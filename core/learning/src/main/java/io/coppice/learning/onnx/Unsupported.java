@@ -7,13 +7,16 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Speaks of unsupported operators as what the user wrote, and names what works instead. */
+/**
+ * Words the error about unsupported operators. It names the PyTorch or scikit-learn feature that
+ * the user wrote, and a supported alternative.
+ */
 final class Unsupported {
 
   /**
-   * What an operator comes from.
+   * The feature of a framework that an operator comes from.
    *
-   * @param instead the nearest thing that Coppice reads; empty if there is none
+   * @param instead the nearest supported alternative; empty if there is none
    */
   private record Source(String name, String instead) {}
 
@@ -66,7 +69,7 @@ final class Unsupported {
   }
 
   private static String described(Node node) {
-    // PyTorch writes windows of different sizes as lists of positions.
+    // PyTorch exports an adaptive pooling with unequal windows as GatherND and Where nodes.
     boolean isPooling =
         UNEVEN.contains(node.type()) && node.module().toLowerCase(Locale.ROOT).contains("pool");
     Source source = isPooling ? POOLING : SOURCES.get(node.type());

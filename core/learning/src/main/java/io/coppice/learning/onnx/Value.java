@@ -18,22 +18,25 @@ import java.util.function.DoubleUnaryOperator;
  */
 final class Value {
 
-  /** Blocks with branches inside one another. Each doubles the time to infer shapes. */
+  /** The deepest nesting of blocks with branches. Each level doubles the time to infer shapes. */
   private static final int DEEPEST = 8;
 
-  /** Operators of one activation. GELU has five. */
+  /** The most operators that one composed activation may have. GELU has five. */
   private static final int MAX_OPERATORS = 16;
 
   /**
-   * A function of every single value.
+   * An elementwise function.
    *
-   * @param operators number of operators that it is made of
+   * @param operators the number of ONNX operators that it is composed of
    */
   record Function(DoubleUnaryOperator of, int operators) {
 
     static final Function IDENTITY = new Function(x -> x, 0);
 
-    /** Null if one of them is, or if it would be too long. */
+    /**
+     * Applies {@code first}, then {@code second}. Null if either is null, or if they have too many
+     * operators together.
+     */
     static Function chained(Function first, Function second) {
       return areShort(first, second)
           ? new Function(first.of.andThen(second.of), first.operators + second.operators)
@@ -89,9 +92,9 @@ final class Value {
   }
 
   /**
-   * The result of an activation on this value.
+   * The result of a layer on this value.
    *
-   * @param same what the activation computes
+   * @param same the layer as an elementwise function, if it is an activation; otherwise null
    */
   Value then(LayerSpec next, Function same) {
     Shape output = next.output(maps());
@@ -105,10 +108,10 @@ final class Value {
   }
 
   /**
-   * A value that no layer makes. It may still become a part of an activation.
+   * A value that no layer of Coppice computes. It may still become a part of a composed activation.
    *
-   * @param refusal what to say if it does not
-   * @param same what it is of this value, if it is a function of single values; otherwise null
+   * @param refusal the error message if it does not
+   * @param same the elementwise function from this value to the new one; null if there is none
    */
   Value thenPart(Function same, String refusal) {
     return new Value(this, shape, null, 0, same, refusal);
@@ -126,7 +129,7 @@ final class Value {
     return new Value(this, other, move, 0, null, null);
   }
 
-  /** The sum of two values. */
+  /** The sum of two values, as a residual block. */
   static Value sum(Value a, Value b) {
     boolean swapped = a.depth < b.depth;
     return joined(
@@ -137,10 +140,10 @@ final class Value {
   }
 
   /**
-   * The product of values and factors.
+   * The product of values and factors, as a gated block.
    *
-   * @param same what it is of the last value that both depend on, if it is a function of single
-   *     values; otherwise null
+   * @param same the elementwise function from their last common ancestor to the product; null if
+   *     there is none
    */
   static Value product(Value values, Value factors, Function same) {
     return joined(
@@ -150,7 +153,7 @@ final class Value {
         same);
   }
 
-  /** The channels of several values, one value after another. */
+  /** Concatenates several values along their channels. */
   static Value concatenation(List<Value> all) {
     List<Value> parts = nested(all);
     List<Integer> shape = new ArrayList<>(parts.getFirst().shape);
@@ -159,8 +162,8 @@ final class Value {
   }
 
   /**
-   * Joins neighbours first that split later than the others. Exporters write {@code cat(a, cat(b,
-   * c))} as {@code cat(a, b, c)}.
+   * Groups neighbouring parts whose common ancestor is later than that of all parts. This restores
+   * the nesting, because exporters write {@code cat(a, cat(b, c))} as {@code cat(a, b, c)}.
    */
   private static List<Value> nested(List<Value> parts) {
     Value fork = parts.stream().reduce(Value::fork).orElseThrow();
@@ -203,7 +206,10 @@ final class Value {
     return x;
   }
 
-  /** The layers that compute this value from an earlier one. Each has only one place. */
+  /**
+   * The layers that compute this value from an ancestor. Each layer can be taken only once, because
+   * the engine cannot share one between branches.
+   */
   List<LayerSpec> layersSince(Value ancestor) {
     checkArgument(refusal == null, refusal);
     Deque<LayerSpec> layers = new ArrayDeque<>();
@@ -230,7 +236,10 @@ final class Value {
     return most;
   }
 
-  /** Whether no layer before this value learns: it is still the input, scaled or rearranged. */
+  /**
+   * Whether this value is still the network's input, at most scaled or rearranged by layers without
+   * parameters.
+   */
   boolean isInput() {
     boolean found = true;
     for (Value value = this; value != null; value = value.parent) {
@@ -239,12 +248,15 @@ final class Value {
     return found;
   }
 
-  /** Whether layers make this value of the input. */
+  /**
+   * Whether Coppice's layers can compute this value, so that it has no unfinished activation before
+   * it.
+   */
   boolean isComputed() {
     return refusal == null;
   }
 
-  /** What this value is of an earlier one. Null if it is no function of single values. */
+  /** The elementwise function from an ancestor to this value; null if there is none. */
   Function since(Value ancestor) {
     Function result = Function.IDENTITY;
     for (Value value = this; value != ancestor && result != null; value = value.parent) {
@@ -253,7 +265,7 @@ final class Value {
     return result;
   }
 
-  /** Null for the input. */
+  /** The value that this one is computed from; null for the input. */
   Value parent() {
     return parent;
   }
@@ -263,12 +275,15 @@ final class Value {
     return shape;
   }
 
-  /** Null if no layer is needed. */
+  /** The layer that computes this value from its parent; null if there is none. */
   LayerSpec layer() {
     return layer;
   }
 
-  /** The shape of a sample as the engine has it. A signal is an image of one row. */
+  /**
+   * The shape of a sample as channels, height and width, as the engine needs it. A one-dimensional
+   * signal is an image of one row.
+   */
   Shape maps() {
     return maps(shape);
   }

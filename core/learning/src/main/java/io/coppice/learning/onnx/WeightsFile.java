@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
 public record WeightsFile(
     ParameterLayout layout, float[] parameters, SortedMap<String, String> frozen) {
   /**
-   * {@code coppice.save} stores the bytes of each digest as an array whose name begins with this.
+   * The prefix of the arrays in which {@code coppice.save} stores the digests of frozen tensors.
    */
   private static final String FROZEN = "frozen:";
 
@@ -38,7 +38,7 @@ public record WeightsFile(
           "running_mean", Role.RUNNING_MEAN,
           "running_var", Role.RUNNING_VARIANCE);
 
-  /** Whether a file has weights only, by its name. */
+  /** Whether a file's name ends in {@code .npz}. */
   public static boolean isOne(Path file) {
     return file.toString().endsWith(ENDING);
   }
@@ -86,8 +86,8 @@ public record WeightsFile(
   }
 
   /**
-   * Adds an array. Other names than those of simple layers, such as weight_ih_l0, name a layer
-   * each.
+   * Adds an array to a layout. A name such as {@code fc1.weight} gives layer and role. Any other,
+   * such as {@code weight_ih_l0}, becomes a layer of its own.
    */
   public static void add(ParameterLayout.Builder layout, String name, int[] shape) {
     int dot = name.lastIndexOf('.');

@@ -8,22 +8,23 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The windows of a convolution or a pool.
+ * The sliding windows of a convolution or a pooling layer.
  *
  * @param rows {@link Axis#SINGLE} for signals
  * @param padded whether the file asks for padding
- * @param prolonged whether the last windows exceed the padding, which counts as more of it
+ * @param prolonged whether {@code ceil_mode} adds a last window beyond the padding. The axes then
+ *     include it as further padding
  */
 record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
 
-  /** No more pixels than an image may have. */
+  /** Bounds kernel sizes, strides, dilations and padding. */
   private static final long MAX_PIXELS = 1 << 20;
 
   /**
    * Reads the attributes of a node.
    *
-   * @param kernel the size of the kernel along every axis; null if only an attribute tells it
-   * @param input the size of the maps along every axis
+   * @param kernel the size of the kernel along every axis; null if only an attribute gives it
+   * @param input the size of the feature maps along every axis
    */
   static Windows read(Node node, Attributes attributes, List<Integer> kernel, List<Integer> input) {
     int axes = input.size();
@@ -66,7 +67,10 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
     return values.stream().map(Number::intValue).toList();
   }
 
-  /** The least padding for as many windows as strides fit into the maps. */
+  /**
+   * Applies {@code auto_pad}. SAME adds the least padding that gives {@code ceil(pixels / stride)}
+   * windows.
+   */
   private static Axis automaticallyPadded(
       Axis axis, int pixels, String automatic, Attributes attributes) {
     switch (automatic) {
@@ -86,7 +90,10 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
     }
   }
 
-  /** With another window for the pixels that do not fill one. */
+  /**
+   * Applies {@code ceil_mode}: adds padding at the end, so that leftover pixels get a window of
+   * their own.
+   */
   private static Axis prolonged(Axis axis, int pixels) {
     int rest = (axis.padded(pixels) - axis.span()) % axis.stride();
     return rest <= 0 ? axis : padded(axis, axis.before(), axis.after() + axis.stride() - rest);

@@ -17,8 +17,9 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Cuts channels until a network is within a limit, and changes the other weights to make up for
- * them. It always takes the block of channels with the least error in the logits per cost saved.
+ * Prunes channels until a network is within a size limit, and adjusts the remaining weights to make
+ * up for them. Each step removes the block of channels with the least error in the logits per cost
+ * saved.
  */
 /*
  * The sums are, in this order:
@@ -38,7 +39,8 @@ public final class ChannelSurgeon implements Solver {
   private final List<Units.Layer> convolutions;
 
   /**
-   * @param limit only {@link #solve} asks for it. If it is too low, all that can be cut is cut
+   * @param limit the target size; only {@link #solve} asks for it. If it cannot be reached,
+   *     everything that can be pruned is pruned
    * @throws IllegalArgumentException if the network has no head that can be solved
    */
   public ChannelSurgeon(LayerStack stack, Supplier<NetworkSize> limit) {
@@ -130,7 +132,10 @@ public final class ChannelSurgeon implements Solver {
     }
   }
 
-  /** The sum of the shares that an offer saves of each limit that is still exceeded. */
+  /**
+   * What removing an offer's channels saves: the bytes and the multiplications, each as a share of
+   * its limit. A limit that is already met does not count.
+   */
   private double saving(CutLayer.Offer offer, BitSet active, NetworkSize now, NetworkSize most) {
     BitSet left = (BitSet) active.clone();
     offer.units().forEach(left::clear);

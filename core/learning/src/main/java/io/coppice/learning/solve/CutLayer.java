@@ -16,26 +16,33 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * A layer that loses input channels, by the layer-wise Optimal Brain Surgeon (Dong, Chen and Pan,
- * 2017). The other channels replace each one with its least-squares estimate.
+ * Removes input channels from one layer, by the layer-wise Optimal Brain Surgeon (Dong, Chen and
+ * Pan, 2017). Each removed channel is replaced by its least-squares estimate from the others.
  */
 final class CutLayer {
 
   /** This share of the Gram matrix's mean diagonal is added to its diagonal. */
   private static final double RIDGE = 1e-4;
 
-  /** Outweighs the rounding of the sums, which would ruin the matrix of a nearly silent layer. */
+  /**
+   * The smallest ridge. It outweighs the rounding of the sums, which would otherwise ruin the Gram
+   * matrix of a layer whose inputs are nearly 0.
+   */
   private static final double LEAST_RIDGE = 1e-5;
 
-  /** Units to cut together, and the mean squared error that this causes in the logits. */
+  /**
+   * A candidate block of channels to remove together, and the mean squared error that this causes
+   * in the logits.
+   */
   record Offer(List<Integer> units, double error) {}
 
   /**
-   * What a cut changes, with one row for each input channel. A bias is one more channel.
+   * The matrices that removing a channel updates, with one row for each input channel. A bias is
+   * one more channel.
    *
-   * @param columns the weights that read the channel
-   * @param weighted these, times the error weights of the outputs
-   * @param inverse of the input's Gram matrix
+   * @param columns the weights that read each channel
+   * @param weighted {@code columns} times the outputs' matrix from {@link ErrorWeights}
+   * @param inverse the inverse of the input's Gram matrix
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Inputs(double[][] columns, double[][] weighted, double[][] inverse) {
@@ -69,12 +76,13 @@ final class CutLayer {
   private final double[][] errorWeights;
   private final Inputs inputs;
 
-  /** Empty after each change. */
+  /** Caches {@link #offers(CuttableChannels, BitSet)} until the layer changes. */
   private Optional<List<Offer>> offers = Optional.empty();
 
   /**
-   * @param gram the mean of x xᵀ over the layer's inputs x, with a 1 appended; is changed
-   * @param errorWeights of its outputs, from {@link ErrorWeights}
+   * @param gram the mean of x xᵀ over the layer's inputs x, with a 1 appended to x. It is changed
+   *     in place
+   * @param errorWeights the matrix G of the layer's outputs, from {@link ErrorWeights}
    */
   CutLayer(
       Units.Layer layer,
@@ -115,7 +123,10 @@ final class CutLayer {
     return places;
   }
 
-  /** The cheapest block of each group that has more than one left. */
+  /**
+   * For each group of input channels with more than one block left, the block whose removal causes
+   * the least error.
+   */
   List<Offer> offers(CuttableChannels channels, BitSet active) {
     if (offers.isEmpty()) {
       offers =
@@ -145,7 +156,7 @@ final class CutLayer {
     return new Offer(units, error);
   }
 
-  /** Takes units out of the inputs and the outputs, as far as the layer has them. */
+  /** Removes those of the units that are inputs or outputs of this layer. */
   void remove(List<Integer> units) {
     for (int unit : units) {
       int channel = find(layer.read(), unit);

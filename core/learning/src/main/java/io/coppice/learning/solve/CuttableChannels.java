@@ -15,21 +15,30 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
- * The channels that {@link ChannelSurgeon} can cut, and what a network costs without them. Only one
- * layer may read them: a pointwise convolution, or the head.
+ * Finds the channels that {@link ChannelSurgeon} can prune, and what a network costs without them.
+ * Such a channel must be the input of exactly one layer: a pointwise convolution, or the head.
  */
 public final class CuttableChannels {
 
-  /** The sums of a layer grow with the square of its channels: 4 MB for so many. */
+  /**
+   * The most input channels of a layer that is pruned. Its Gram matrix grows with their square, and
+   * has 4 MB at this width.
+   */
   public static final int WIDEST = 1024;
 
-  /** Runtimes compute channels in blocks of this size. */
+  /** Channels are pruned in blocks of this size, because runtimes compute them in such blocks. */
   static final int BLOCK = 8;
 
-  /** Every reader of the log holds matrices with the square of each layer's channels. */
+  /**
+   * No channel is pruned if any layer is wider than this, because every reader of the log would
+   * hold a matrix with the square of that width.
+   */
   private static final int WIDEST_OF_ALL = 4096;
 
-  /** Narrower layers have few weights, and no channel to spare. */
+  /**
+   * By default, only layers with at least this many inputs are pruned. Narrower ones have few
+   * weights, and no channel to spare.
+   */
   private static final int WIDE = 64;
 
   private final LayerStack stack;
@@ -77,7 +86,10 @@ public final class CuttableChannels {
     return readers;
   }
 
-  /** The groups that a layer reads in full. A concatenation has several. */
+  /**
+   * The groups of channels that are entirely inputs of a layer. There are several after a
+   * concatenation.
+   */
   List<Units.Group> groups(Units.Layer reader) {
     BitSet read = new BitSet();
     Arrays.stream(reader.read()).forEach(read::set);
@@ -91,8 +103,8 @@ public final class CuttableChannels {
   }
 
   /**
-   * The target without a size limit: the cost if each wide convolution lost a quarter of its
-   * inputs.
+   * The target size if the user sets no limit: the network's size if each wide convolution lost a
+   * quarter of its inputs.
    */
   public NetworkSize defaultLimit() {
     BitSet active = units.all();
@@ -102,12 +114,15 @@ public final class CuttableChannels {
     return cost(active);
   }
 
-  /** Whether the {@link #defaultLimit} needs a cut. */
+  /**
+   * Whether the network is larger than the {@link #defaultLimit}, so that something is pruned by
+   * default.
+   */
   public boolean hasWideLayers() {
     return NetworkSize.of(stack).exceeds(defaultLimit());
   }
 
-  /** Why the outputs of a layer cannot be cut, by its name. The head is left out. */
+  /** For each layer whose outputs cannot be pruned, by name, the reason. The head is left out. */
   public Map<String, Obstacle> obstacles() {
     Map<String, Obstacle> obstacles = new LinkedHashMap<>(units.obstacles());
     BitSet cuttable = new BitSet();
@@ -121,7 +136,7 @@ public final class CuttableChannels {
   }
 
   /**
-   * The smallest network that a size limit may ask for: a third of the channels that can be cut.
+   * The smallest network that a size limit may ask for. It keeps a third of the prunable channels.
    */
   public LayerStack smallest() {
     BitSet active = units.all();

@@ -16,21 +16,21 @@ import java.util.stream.IntStream;
  * matrix G, such that an error e in these outputs costs eᵀ G e in the logits.
  */
 /*
- * The logits have G = diag(s) - s sᵀ, where s holds the shares of the classes. From there it goes
- * backwards, as the Gauss-Newton matrix does in KFRA (Botev, Ritter and Barber, 2017). A layer with
- * weights W turns G into Wᵀ G W. Errors at different positions count as independent, and so does
- * whether two ReLUs pass them on.
+ * The logits have G = diag(s) - s sᵀ, where s holds the shares of the classes. G is propagated
+ * backwards from there, as the Gauss-Newton matrix is in KFRA (Botev, Ritter and Barber, 2017). A
+ * layer with weights W turns G into Wᵀ G W. Errors at different positions are assumed to be
+ * independent, and so is whether two ReLUs are active.
  *
- * The sums say how often each ReLU does: for each input channel of a layer, the share of positions
- * at which it is neither 0 nor 6. For the head, these are the maps before the pooling. Other
- * activations count as always open.
+ * The agents' sums say how often each ReLU is active ("open"): for each input channel of a layer,
+ * the share of positions at which it is neither 0 nor 6. For the head, these are the maps before
+ * the pooling. Other activations count as always active.
  */
 final class ErrorWeights {
 
   private final LayerStack stack;
   private final Units units;
 
-  /** From the first layer whose inputs can be cut. Earlier ones need no G. */
+  /** The layers from the first one whose inputs can be pruned. Earlier ones need no G. */
   private final List<Units.Layer> layers;
 
   ErrorWeights(LayerStack stack, CuttableChannels channels) {
@@ -39,7 +39,10 @@ final class ErrorWeights {
     this.layers = units.layers().stream().dropWhile(l -> !channels.readers().contains(l)).toList();
   }
 
-  /** The unit of each input channel. A depthwise convolution reads the units that it makes. */
+  /**
+   * The id of each input channel among the network's units. A depthwise convolution's inputs are
+   * the same units as its outputs.
+   */
   private static int[] read(Units.Layer layer) {
     return layer.read().length == 0 ? layer.made() : layer.read();
   }
@@ -48,7 +51,7 @@ final class ErrorWeights {
     return layers.stream().skip(1).mapToInt(layer -> read(layer).length).sum();
   }
 
-  /** Adds the last image of a pass to the sums. */
+  /** Adds to the sums how often each ReLU was active for the image that the pass has just run. */
   void add(ForwardPass pass, double[] sums) {
     int at = 0;
     for (int l = 1; l < layers.size(); l++) {
@@ -75,11 +78,11 @@ final class ErrorWeights {
   }
 
   /**
-   * Returns G by the name of the layer.
+   * Returns G for each layer, by name.
    *
-   * @param counts the images of each class
-   * @param sums is moved past those of {@link #add}
-   * @param parameters with a solved head
+   * @param counts the number of images of each class
+   * @param sums the totals of {@link #add}; the buffer's position moves past them
+   * @param parameters the network's, with a solved head
    */
   Map<String, double[][]> of(double[] counts, DoubleBuffer sums, float[] parameters) {
     double images = Arrays.stream(counts).reduce(0, Double::sum);
@@ -102,7 +105,8 @@ final class ErrorWeights {
         double[][] inputs = backwards(layer, outputs, parameters);
         double[] p = open[l];
         int pooled = pooledPositions(l);
-        double kept = layer.read().length == 0 ? 0 : 1; // others may read the same values
+        // Adds to the old value, because other layers may read the same channels.
+        double kept = layer.read().length == 0 ? 0 : 1;
         current.change(
             read(layer),
             (i, j, old) -> kept * old + inputs[i][j] * p[i] * (i == j ? 1 : p[j]) / pooled);
@@ -142,7 +146,10 @@ final class ErrorWeights {
     return inputs;
   }
 
-  /** If a layer reads the means of maps, the number of their positions. Otherwise 1. */
+  /**
+   * If a layer's input comes from a global pooling, the number of positions that were averaged.
+   * Otherwise 1.
+   */
   private int pooledPositions(int layer) {
     LayerStack.Placed before = stack.parameterised().get(index(layers.get(layer - 1)));
     return stack.parameterised().get(index(layers.get(layer))).input().positions() == 1
@@ -175,7 +182,7 @@ final class ErrorWeights {
     return stack.layout().find(layer, role).orElseThrow().offset();
   }
 
-  /** A number for each pair of units in one group. All other pairs have 0. */
+  /** A block-diagonal matrix over all units, with one block for each group of units. */
   private static final class Pairs {
 
     interface Change {
@@ -211,7 +218,10 @@ final class ErrorWeights {
       }
     }
 
-    /** If nothing has reached these units, as behind a reshaping, they all count the same. */
+    /**
+     * The submatrix of some units, scaled on both sides. If no error has been propagated to them,
+     * as before a reshape, the identity takes its place.
+     */
     double[][] of(int[] some, double[] scales) {
       boolean isReached = IntStream.of(some).anyMatch(unit -> rows[unit][places[unit]] > 0);
       double[][] matrix = new double[some.length][some.length];

@@ -6,7 +6,9 @@ import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.LayerStack;
 
-/** Runs images through a network one by one, and shows what its layers read. Not thread-safe. */
+/**
+ * Runs images through a network one by one, and exposes the inputs of its layers. Not thread-safe.
+ */
 final class ForwardPass {
 
   private final Network network;
@@ -38,12 +40,12 @@ final class ForwardPass {
     network.infer(image, logits);
   }
 
-  /** What a layer has read, as {@code [channel, row, column]}. */
+  /** A layer's input for the last image, as {@code [channel, row, column]}. */
   float[] input(String layer) {
     return network.input(layer);
   }
 
-  /** What the last average pooling has read. */
+  /** The input of the last average pooling, for the last image. */
   float[] beforePooling() {
     return network.beforePooling();
   }

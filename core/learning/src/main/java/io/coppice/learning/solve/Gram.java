@@ -14,7 +14,7 @@ final class Gram {
     rows = IntStream.rangeClosed(1, size).mapToObj(double[]::new).toArray(double[][]::new);
   }
 
-  /** Values in the triangle. */
+  /** The number of values in the lower triangle of a matrix with {@code size} rows. */
   static int length(int size) {
     return size * (size + 1) / 2;
   }
@@ -29,7 +29,7 @@ final class Gram {
     Arrays.stream(rows).forEach(out::put);
   }
 
-  /** The whole matrix of the next triangle. */
+  /** Reads a lower triangle from the buffer, and returns the full symmetric matrix. */
   static double[][] read(DoubleBuffer in, int size) {
     double[][] matrix = new double[size][size];
     for (int i = 0; i < size; i++) {
@@ -42,12 +42,13 @@ final class Gram {
   }
 
   /**
-   * The inverse of a part of a matrix, by Gauss-Jordan elimination. A library could change the
-   * order of its operations, and old logs would no longer verify.
+   * The inverse of a submatrix, by Gauss-Jordan elimination. We use no library, because one could
+   * change the order of its operations, and old logs would no longer verify.
    *
-   * @param used the rows and columns of the part; all others of the result are 0
-   * @param ridge this share of the part's mean diagonal is added to its diagonal
-   * @throws ArithmeticException if the part is not positive definite
+   * @param used the indexes of the submatrix's rows and columns; all other entries of the result
+   *     are 0
+   * @param ridge this share of the submatrix's mean diagonal is added to its diagonal
+   * @throws ArithmeticException if the submatrix is not positive definite
    */
   static double[][] inverse(double[][] matrix, int[] used, double ridge) {
     double trace = 0;
@@ -68,10 +69,10 @@ final class Gram {
   }
 
   /**
-   * The inverse of the Cholesky factor of a part of a matrix, as a lower triangle.
+   * The inverse of a submatrix's Cholesky factor, as a lower triangle.
    *
    * @param ridge as for {@link #inverse}
-   * @throws ArithmeticException if the part is not positive definite
+   * @throws ArithmeticException if the submatrix is not positive definite
    */
   static float[][] whitening(double[][] matrix, int[] used, double ridge) {
     double added = ridge * Arrays.stream(used).mapToDouble(i -> matrix[i][i]).average().orElse(0);

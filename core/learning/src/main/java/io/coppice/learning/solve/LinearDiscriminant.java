@@ -21,24 +21,29 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Solves the head of a network by linear discriminant analysis with shrinkage (Friedman, 1989). The
- * head is the last layer, and the features are what it reads.
+ * Computes a network's last layer, the head, in closed form, by linear discriminant analysis with
+ * shrinkage (Friedman, 1989). The <em>features</em> are the head's inputs.
  */
 /*
- * The sums are the Gram matrix of the features, then for each class its number of images, the sum
- * of their features, and that of their mirror images. Mirror images make the estimates better. They
- * are summed apart, because some classes differ by their direction alone.
+ * The sums begin with the Gram matrix of the features. Then each class has its number of images,
+ * the sum of their features, and the same sum for their mirror images. Mirror images improve the
+ * estimates. They are summed separately, because some classes differ only in their direction, such
+ * as left and right arrows.
  */
 public final class LinearDiscriminant implements Solver {
 
   private static final int MAX_FEATURES = 4096;
 
   /**
-   * The logit of a class without images. Those of the others have a mean of 0, so it never wins.
+   * The logit of a class without images. The other classes' logits have a mean of 0, so it never
+   * wins.
    */
   private static final float UNSEEN = -8;
 
-  /** How much the common shares still count at a site, so that it recognises classes it lacks. */
+  /**
+   * The weight of the federation's class shares in a site's adapted prior, so that the site still
+   * recognises classes that it lacks.
+   */
   private static final double COMMON_PRIOR = 0.1;
 
   private final LayerStack stack;
@@ -64,12 +69,12 @@ public final class LinearDiscriminant implements Solver {
         features);
   }
 
-  /** The weight of the head. */
+  /** The head's weight matrix, as {@code [classes, features]}. */
   public ParameterTensor weight() {
     return weight;
   }
 
-  /** The classes of a solved model that had no images. */
+  /** The indexes of the classes that had no images when the head was solved. */
   public IntStream unseen(float[] parameters) {
     return IntStream.range(0, bias.size()).filter(c -> parameters[bias.offset() + c] == UNSEEN);
   }
@@ -104,7 +109,10 @@ public final class LinearDiscriminant implements Solver {
     return sums;
   }
 
-  /** Which feature each one of the smaller network is. The sums of the others stay 0. */
+  /**
+   * For each feature of the compacted network, its index among the full network's features. The
+   * sums of the others stay 0.
+   */
   private int[] keptFeatures(CompactStack compact) {
     float[] numbers = new float[stack.layout().size()];
     IntStream.range(0, features).forEach(i -> numbers[weight.offset() + i] = i);
@@ -124,13 +132,14 @@ public final class LinearDiscriminant implements Solver {
     gram.add(vector, 1);
   }
 
-  /** The images of each class. */
+  /** The number of images of each class. */
   double[] counts(double[] sums) {
     return IntStream.range(0, bias.size()).mapToDouble(c -> sums[start(c)]).toArray();
   }
 
   /**
-   * The Gram matrix of the features with a 1 appended. An image and its mirror image count half.
+   * The Gram matrix of the features with a 1 appended. An image and its mirror image each have
+   * weight one half.
    */
   double[][] gram(double[] sums) {
     double[][] matrix = new double[features + 1][features + 1];
@@ -156,10 +165,11 @@ public final class LinearDiscriminant implements Solver {
   private record Means(int label, double count, double[] plain, double[] mirrored) {
 
     /**
-     * Between both, but nearer to the plain one the more they differ beyond chance (James-Stein).
+     * Estimates the class's mean. It is the average of both means, but moves towards the unmirrored
+     * one as far as they differ by more than chance (James-Stein).
      *
      * @param precision the inverse of the covariance
-     * @param dimensions how many features it covers
+     * @param dimensions how many features the covariance covers
      */
     double[] estimate(double[][] precision, int dimensions) {
       double[] half = new double[plain.length];
@@ -195,7 +205,8 @@ public final class LinearDiscriminant implements Solver {
   }
 
   /**
-   * Where the features of the summed images lie, still without a limit.
+   * Builds a novelty detector from the class means and the covariance in the sums. Its distance
+   * limit is not set yet.
    *
    * @param solved the parameters that these sums gave
    * @throws ArithmeticException if no images can have these sums
@@ -228,7 +239,8 @@ public final class LinearDiscriminant implements Solver {
     Arrays.fill(parameters, weight.offset(), weight.end(), Growth.ACTIVE_ZERO);
     Arrays.fill(parameters, bias.offset(), bias.end(), UNSEEN);
     for (int c = 0; c < classes.size(); c++) {
-      // What all classes share changes no answer. Without it, weights can be rounded to 8 bits.
+      // Subtracts the classes' mean row. That changes no prediction, but makes the weights small
+      // enough to be quantised to 8 bits.
       double[] row = rows.get(c);
       Gram.addScaled(row, -1, common);
       int label = classes.get(c).label();
@@ -241,7 +253,7 @@ public final class LinearDiscriminant implements Solver {
   }
 
   /**
-   * The model with a head for these images alone.
+   * Returns the parameters with a head that is solved for these images alone, as for one site.
    *
    * @throws DataFormatException if they are too few, or all alike
    */
@@ -282,7 +294,8 @@ public final class LinearDiscriminant implements Solver {
       adapted[bias.offset() + c] +=
           (float) Math.log(COMMON_PRIOR + (1 - COMMON_PRIOR) * counts[c] / expected);
     }
-    // Pearson's test, at three standard deviations. The images of a person or a clip count as one.
+    // Pearson's chi-squared test, at three standard deviations. The images of a person or a clip
+    // count as one.
     int freedom = seen.length - 1;
     return chiSquared * images.groups().length / images.size()
             > freedom + 3 * Math.sqrt(2 * freedom)
@@ -291,8 +304,9 @@ public final class LinearDiscriminant implements Solver {
   }
 
   /**
-   * The shares of the classes that a head was solved with: weighted by these, its rows add up to 0.
-   * All are 0 if the head is empty.
+   * Recovers the class shares that a head was solved with. That is possible because {@code solve}
+   * centres the rows, so that their sum weighted by these shares is 0. All shares are 0 if the head
+   * is empty.
    */
   private double[] shares(float[] solved, int[] seen) {
     double[][] rows = new double[bias.size()][features];
@@ -328,7 +342,7 @@ public final class LinearDiscriminant implements Solver {
     return matrix;
   }
 
-  /** The features that the mask lets all classes read. */
+  /** The indexes of the features whose weights are active for all classes. */
   private int[] read(Mask mask) {
     BitSet bits = mask.bits(stack.layout().prunable().indexOf(weight));
     return IntStream.range(0, features)

@@ -19,14 +19,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Tells photos that are unlike the training data, by the Mahalanobis distance of their features to
- * the nearest class mean (Lee et al., 2018). Means and covariance can show which photos were used,
- * so they never go into a model's file.
+ * Detects photos that are unlike the training data, by the Mahalanobis distance of their features
+ * to the nearest class mean (Lee et al., 2018). Means and covariance can reveal which photos were
+ * used, so they never go into a model's file.
  *
- * @param head the sum of the head's absolute weights. It tells the model, also after an adaptation
- *     or in float16
- * @param images how many the sums had
- * @param limit the largest squared distance of a known photo
+ * @param head the sum of the head's absolute weights. This fingerprint identifies the model, also
+ *     after its biases were adapted, or in float16
+ * @param images the number of training images
+ * @param limit the largest squared distance at which a photo counts as known
  * @param whitening a lower triangle that turns the covariance into the identity
  * @param means of the classes, whitened
  */
@@ -34,10 +34,10 @@ import java.util.stream.Stream;
 public record NoveltyDetector(
     double head, double images, double limit, float[][] whitening, float[][] means) {
 
-  /** The head does not read a feature whose weights are at most this large. */
+  /** A feature counts as unused if all its weights in the head are at most this large. */
   public static final double UNUSED_WEIGHT = 1e-5;
 
-  /** This share of the known photos is within the limit. */
+  /** The limit is set so that this share of the calibration photos counts as known. */
   private static final double KNOWN = 0.95;
 
   /** At least this share of the mean variance is added to each variance; more with few images. */
@@ -58,7 +58,10 @@ public record NoveltyDetector(
         "The limit, the matrix and the means do not fit together.");
   }
 
-  /** Without a limit yet. Both arguments have all features, and only the used ones count. */
+  /**
+   * Builds a detector whose limit is not set yet. Covariance and means cover all features, but only
+   * those that the head uses are kept.
+   */
   static NoveltyDetector of(
       double[][] covariance,
       double[][] means,
@@ -103,7 +106,10 @@ public record NoveltyDetector(
     return new NoveltyDetector(head(stack, parameters), images, limit, whitening, means);
   }
 
-  /** Whether these are the means and the covariance of this network's features. */
+  /**
+   * Whether this detector was built for this model, judged by the head's fingerprint and its number
+   * of features.
+   */
   public boolean belongsTo(LayerStack stack, float[] parameters) {
     try {
       return Math.abs(head(stack, parameters) - head) < 2e-4 * head
@@ -114,10 +120,11 @@ public record NoveltyDetector(
   }
 
   /**
-   * Returns a detector with a limit that nearly all of these photos are within.
+   * Returns a detector whose limit accepts 95 % of these photos.
    *
-   * @param photos as inputs of the network
-   * @param isUnseen false if the sums may have them. They then look nearer than new ones would
+   * @param photos preprocessed photos of the model's classes
+   * @param isUnseen false if they may be among the training images. They are then nearer to the
+   *     means than new photos would be, so the limit is raised
    * @throws DataFormatException if they are too few
    */
   public NoveltyDetector limitedBy(
@@ -140,13 +147,16 @@ public record NoveltyDetector(
     Arrays.sort(distances);
     double found =
         distances[Math.min(distances.length - 1, (int) (KNOWN * (distances.length + 1)))];
-    // The distance that a photo would have if the covariance lacked it (Sherman-Morrison).
+    // The leave-one-out distance, as if the photo had not gone into the covariance
+    // (Sherman-Morrison).
     double leftOut = isUnseen ? found : found / Math.max(0.5, 1 - found / images);
     return new NoveltyDetector(head, images, leftOut, whitening, means);
   }
 
   /**
-   * @param features what the head has read
+   * Whether a photo is within the limit of some class.
+   *
+   * @param features the head's input for the photo
    * @param used from {@link #usedFeatures}
    */
   public boolean isKnown(float[] features, int[] used) {
@@ -178,7 +188,7 @@ public record NoveltyDetector(
     return whitened;
   }
 
-  /** The place of the file that belongs to a model's file. */
+  /** The path of the detector's file for a model's file. */
   public static Path beside(Path model) {
     return Path.of(model + ".known.json");
   }

@@ -4,18 +4,18 @@ import io.coppice.common.model.Mask;
 import io.coppice.data.Dataset;
 
 /**
- * Sets weights of a network from sums over images, without a gradient. Sums of several data sets
- * add up to those of their union.
+ * Computes weights of a network from sums over images, without gradients. The sums of several data
+ * sets add up to those of their union, so partners can aggregate them.
  */
 public interface Solver {
 
-  /** Number of sums. */
+  /** The length of the vector that {@link #sums} returns. */
   int length();
 
   /**
    * The sums over some images.
    *
-   * @param images as inputs of the network
+   * @param images preprocessed for the network
    * @param parameters in layout order
    */
   double[] sums(Dataset images, float[] parameters, Mask mask);

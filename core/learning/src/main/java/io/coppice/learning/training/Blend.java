@@ -14,13 +14,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A partner's own models of a table, and their weights in a mean with the common model. The mean is
- * over probabilities or numbers, not over logits. All members take the same inputs.
+ * A partner's own models of a table, and their weights in an ensemble with the federated ("common")
+ * model. It averages probabilities or predicted numbers, not logits. All members take the same
+ * inputs.
  *
  * @param trees empty if their weight is 0
  * @param network the parameters of {@link #architecture}, in layout order; empty if its weight is 0
- * @param mean for a number: what is added to the own members' outputs after {@code deviation}
- * @param deviation for a number: the factor from their outputs to that of the common network
+ * @param mean for regression, see {@code deviation}
+ * @param deviation for regression: {@code deviation * output + mean} converts the own members'
+ *     outputs to the scale of the common network
  */
 public record Blend(
     Weights weights,
@@ -29,7 +31,7 @@ public record Blend(
     double mean,
     double deviation) {
 
-  /** Neurons in each of the own network's two hidden layers. */
+  /** Neurons in each of the two hidden layers of the partner's own network. */
   public static final int WIDTH = 96;
 
   /** Smaller probabilities are raised to this, so that their logarithm is finite. */
@@ -58,7 +60,10 @@ public record Blend(
         "A member of the blend is missing.");
   }
 
-  /** Returns the own network for the inputs and outputs of a common one. */
+  /**
+   * Returns the architecture of the partner's own network: a perceptron with the common network's
+   * inputs and outputs.
+   */
   public static Architecture architecture(Architecture common) {
     Initialisation weights = new KaimingUniform(0, Initialisation.Fan.IN);
     Shape input = common.stack().input();
@@ -74,9 +79,9 @@ public record Blend(
   }
 
   /**
-   * Returns what a member answers for a sample: the softmax of its logits, or its only output.
+   * Returns a member's prediction for a sample: the softmax of its logits, or its only output.
    *
-   * @param logits has the sample's {@code outputs} values from index {@code offset} on
+   * @param logits holds the sample's {@code outputs} values from index {@code offset} on
    */
   public static double[] answers(float[] logits, int offset, int outputs) {
     double[] answers = new double[outputs];
@@ -91,12 +96,12 @@ public record Blend(
   }
 
   /**
-   * Blends the answers to one sample.
+   * Blends the predictions for one sample.
    *
-   * @param inputs of the networks
+   * @param inputs the preprocessed sample
    * @param own the own network's outputs; ignored if there is none
    * @param common the common network's outputs, without the offsets of class weights
-   * @return the logarithms of the probabilities, or the number
+   * @return the logarithms of the probabilities, or the predicted number
    */
   float[] of(float[] inputs, float[] own, float[] common) {
     int outputs = common.length;

@@ -11,10 +11,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Measures squared errors on held-out records: of probabilities (the Brier score), or of scaled
- * numbers. Rare classes weigh as in training. The cap limits what one person adds to a sum.
+ * Measures squared errors on held-out records: of probabilities (the Brier score), or of
+ * standardised targets. Samples have their class weights, as in training. The cap limits what one
+ * person adds to a sum.
  *
- * @param cap the largest error of a sample, above 0. An answer that is no number has this error
+ * @param cap the largest error of a sample, above 0. A NaN prediction has this error
  */
 public record CappedError(Architecture architecture, Loss loss, double cap) {
 
@@ -37,7 +38,8 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
   }
 
   /**
-   * Returns the errors of guessing: the run's mean, or the weighted share of each class.
+   * Returns each record's error for a baseline that ignores the input. It predicts the run's mean,
+   * or the weighted share of each class.
    *
    * @param shares how frequent each class is; empty if all are equal
    * @param weights of the classes in training; empty if all are equal

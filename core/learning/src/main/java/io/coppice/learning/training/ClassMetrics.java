@@ -12,18 +12,19 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 
 /**
- * Right and wrong answers by class. All lists are in the order of the network's outputs.
+ * Counts of a classifier's predictions, by class. All lists are in the order of the network's
+ * outputs.
  *
- * @param samples of each class
- * @param predicted how often each class was the answer
- * @param correct how often it was the right one
+ * @param samples the number of samples of each class
+ * @param predicted how often each class was predicted
+ * @param correct how often it was predicted correctly
  * @param auc area under the ROC curve; only with two classes that both have samples
  */
 public record ClassMetrics(
     List<Integer> samples, List<Integer> predicted, List<Integer> correct, OptionalDouble auc)
     implements Metrics {
 
-  /** A rare class has a smaller share than this, and less than half of an even one. */
+  /** A class is rare if its share is below this, and below half of {@code 1 / classes}. */
   private static final double RARE = 0.1;
 
   public ClassMetrics {
@@ -58,7 +59,7 @@ public record ClassMetrics(
     return samples.indexOf(Collections.max(samples));
   }
 
-  /** The share of a class: the accuracy of always saying it. */
+  /** A class's share of the samples, which is also the accuracy of always predicting it. */
   public double share(int label) {
     return (double) samples.get(label) / sum(samples);
   }
@@ -80,8 +81,8 @@ public record ClassMetrics(
   }
 
   /**
-   * The harmonic mean of a class's recall and precision; 0 if it was never recognised. Its samples
-   * or its answers must not both be missing.
+   * The harmonic mean of a class's recall and precision; 0 if it was never recognised. It is NaN if
+   * the class has neither samples nor predictions.
    */
   public double f1(int label) {
     return 2.0 * correct.get(label) / ((double) samples.get(label) + predicted.get(label));
@@ -100,11 +101,11 @@ public record ClassMetrics(
   }
 
   /**
-   * Whether answers or ranking depend on the right class: by Cohen's kappa, or by the AUC. Accuracy
-   * cannot tell where a class is rare. Needs samples of two classes.
+   * Whether the predictions are significantly better than chance, by Cohen's kappa or by the AUC.
+   * Accuracy could not tell if a class is rare. Needs samples of at least two classes.
    *
-   * @param errors standard errors that count as chance. They are those of independent answers:
-   *     Fleiss, Cohen and Everitt (1969), and Mann and Whitney (1947)
+   * @param errors how many standard errors count as chance. They are those of predictions that are
+   *     independent of the label: Fleiss, Cohen and Everitt (1969), and Mann and Whitney (1947)
    */
   public boolean beatsChance(double errors) {
     double all = sum(samples);
@@ -125,8 +126,8 @@ public record ClassMetrics(
   /**
    * The area under the ROC curve of some samples; empty unless both classes occur.
    *
-   * @param score by sample; higher where class 1 is more likely
-   * @param label by sample: 0 or 1
+   * @param score maps a sample to a score that is higher where class 1 is more likely
+   * @param label maps a sample to 0 or 1
    */
   public static OptionalDouble aucOf(
       int[] samples, IntToDoubleFunction score, IntUnaryOperator label) {
@@ -137,18 +138,21 @@ public record ClassMetrics(
     return collector.auc();
   }
 
-  /** The standard error of the AUC of random answers, for two classes. */
+  /** The standard error of the AUC of random scores, for two classes. */
   public double aucError() {
     double all = sum(samples);
     return Math.sqrt((all + 1) / (12.0 * samples.getFirst() * (all - samples.getFirst())));
   }
 
-  /** Skill is 0 for guesses and at most 1. A high one counts even if the samples are too few. */
+  /**
+   * Whether a skill score, 0 for guessing and at most 1, exceeds chance. Above 0.5 it always
+   * counts, even on few samples, and up to 0.05 it never does.
+   */
   private static boolean isSkill(double skill, double chance) {
     return skill > Math.clamp(chance, 0.05, 0.5);
   }
 
-  /** The answers on both test sets. The area under their common curve is unknown. */
+  /** Merges the counts of two test sets. The result has no AUC, because AUCs cannot be merged. */
   public ClassMetrics plus(ClassMetrics other) {
     return new ClassMetrics(
         sums(samples, other.samples),

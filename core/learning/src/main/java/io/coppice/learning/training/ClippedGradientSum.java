@@ -8,22 +8,27 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An agent's part of a round with differential privacy: minus the sum of the gradients of all
- * records, each cut to length 1. Whatever the network does, a record adds at most that length.
+ * An agent's update in a round with differential privacy: the negative sum of all records'
+ * gradients, each clipped to norm 1. So a record adds at most that norm, whatever the network does.
  *
- * @param numbers of the active parameters. They are whole, because a sum of floats would let one
- *     record change how the others are rounded
- * @param leftOut records whose gradient is not a number
+ * @param numbers the sum for the active parameters, in fixed point. In a sum of floats, one record
+ *     could change how the others are rounded
+ * @param leftOut the number of records whose gradient was not finite
  */
 @SuppressWarnings("ArrayRecordComponent") // the vector of a model: handed over, never compared
 public record ClippedGradientSum(long[] numbers, int leftOut) {
 
-  /** More than all rounding errors of the length, and of the noise that it is compared with. */
+  /**
+   * Clips slightly below the limit, so that rounding in the norm or in the noise's scale cannot
+   * exceed it.
+   */
   private static final double MARGIN = 1 - 1e-6;
 
   /**
-   * @param trainer for batches of one sample
-   * @param sensitivity the number that stands for length 1, at most 2^30
+   * Creates a sum with ordinary clipping.
+   *
+   * @param trainer must have a batch size of 1
+   * @param sensitivity the fixed-point value of norm 1, at most 2^30
    */
   public static ClippedGradientSum of(
       LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {
@@ -31,13 +36,14 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
   }
 
   /**
-   * Creates a sum in which a sample's gradient gets the length of its error, relative to the
-   * largest error that any label would give it. A record adds the mean of its samples.
+   * Creates a sum that rescales gradients instead of clipping them. A gradient's norm becomes the
+   * sample's error, divided by the largest error that any label would give it. A record adds the
+   * mean of its samples.
    *
    * <p>Clipping shortens the gradients of mistakes most, so it undoes class weights and makes a
    * model overconfident. Here the factor does not depend on the label, so neither happens.
    *
-   * @param trainer with softmax or squared error
+   * @param trainer must use softmax or squared error
    * @param classWeights empty if all are equal
    */
   public static ClippedGradientSum byError(
@@ -56,7 +62,7 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     return of(trainer, data, model, mask, sensitivity, scaling);
   }
 
-  /** The factor on the step of one of a record's samples. */
+  /** Gives the factor for one sample's step, in a record with so many samples. */
   private interface Scaling {
     float of(float[] change, int samples);
   }
@@ -68,15 +74,16 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
       Mask mask,
       double sensitivity,
       Scaling scaling) {
-    // Cut units have no gradient, so the vectors leave them out. All records share these vectors:
-    // collecting one for each took longer than the training.
+    // Pruned neurons and channels have no gradient, so the vectors leave them out. All records
+    // reuse these vectors, because allocating new ones took longer than the training.
     Optional<CompactStack> compact = trainer.prepareSteps(data, model, mask);
     Mask active = compact.map(CompactStack::mask).orElse(mask);
     float[] before = active.appliedTo(compact.map(left -> left.parameters(model)).orElse(model));
     float[] after = before.clone();
     float[] change = new float[before.length];
     float[] step = new float[before.length];
-    // Samples without a known label are computed, too. Otherwise the time would count a class.
+    // Samples without a known label are computed, too, and then discarded. Otherwise the running
+    // time would reveal how many there are.
     float[] discarded = new float[before.length];
     long[] numbers = new long[before.length];
     int leftOut = 0;
@@ -106,7 +113,10 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     }
   }
 
-  /** Adds four squares at a time, because each addition to the sum waits for the one before. */
+  /**
+   * The squared norm. It adds four squares at a time for speed, because each addition to the sum
+   * waits for the one before.
+   */
   private static double squares(float[] values) {
     double sum = 0;
     int i = 0;
@@ -125,7 +135,10 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     return value * value;
   }
 
-  /** Clips the step of one record, and adds it. Returns false if it is not finite. */
+  /**
+   * Clips one record's step to norm 1, and adds it to {@code numbers} in fixed point. Returns
+   * false, and adds nothing, if the step is not finite.
+   */
   public static boolean add(float[] step, double sensitivity, long[] numbers) {
     double squares = squares(step);
     if (!Double.isFinite(squares)) {
@@ -133,7 +146,7 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
     }
     float scale = Math.nextDown((float) (MARGIN * sensitivity / Math.max(1, Math.sqrt(squares))));
     for (int i = 0; i < step.length; i++) {
-      numbers[i] += (int) (step[i] * scale); // towards 0, so the vector never grows
+      numbers[i] += (int) (step[i] * scale); // truncates towards 0, so the norm never grows
     }
     return true;
   }

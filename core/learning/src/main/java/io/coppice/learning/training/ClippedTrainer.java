@@ -36,9 +36,9 @@ public final class ClippedTrainer {
    *
    * @param samples indices into {@code data}, batch after batch
    * @param model all parameters, in layout order. Not changed
-   * @param importance gets the squared sum of the clipped gradients added, times the number of
-   *     samples, for all parameters in layout order; null if not needed
-   * @param hasTime asked before every step but the first
+   * @param importance an accumulator for all parameters in layout order; null if not needed. It is
+   *     increased by the square of the summed clipped gradients, times the number of samples
+   * @param hasTime asked before every step but the first; false ends the training
    */
   public LocalUpdate train(
       Dataset data,
@@ -61,7 +61,7 @@ public final class ClippedTrainer {
           batch.logitGradient(),
           (float) learningRate,
           importance == null ? Collect.NOTHING : Collect.GRADIENTS);
-      // The engine applies a gradient without storing it, so the step itself is shortened.
+      // The engine applies a gradient without storing it, so we clip the resulting step instead.
       network.store(stepped);
       float share = moveTowards(stepped, MAX_GRADIENT * learningRate, trained);
       if (importance != null) {
@@ -79,7 +79,8 @@ public final class ClippedTrainer {
   }
 
   /**
-   * Moves the parameters by at most a distance, and returns the share of the way that they went.
+   * Moves the parameters towards a target by at most a distance, and returns the fraction of the
+   * way that they moved.
    */
   private static float moveTowards(float[] target, double distance, float[] parameters) {
     float squares = 0;

@@ -38,9 +38,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>The fit.</b> Every sweep times all masks in a new order. A mask's least time counts,
  * because disturbances only add time. A layer's time per weight is the median of the slopes between
- * all pairs of its masks (Theil-Sen), so one outlier does no harm. The fixed time is the median of
- * what the slopes leave. A slope below three times its standard error counts as 0, as does a
- * negative one. Otherwise noise could make a decision prune the layer.
+ * all pairs of its masks (Theil-Sen), so one outlier does no harm. The fixed time is the median
+ * residual. A slope below three times its standard error counts as 0, as does a negative one.
+ * Otherwise noise could make a decision prune the layer.
  *
  * <p><b>How long.</b> The just-in-time compiler slows down the first sweeps of a small network. So
  * sweeps continue until the times have settled.
@@ -55,12 +55,17 @@ public record CostProfiler(
   /** Density of every layer whose cost is not being measured. */
   static final double BASE_DENSITY = 0.02;
 
-  /** Densities to which a layer is raised, as shares of the highest at which it is sparse. */
+  /**
+   * The densities at which each layer is timed, as fractions of the highest density at which the
+   * engine uses sparse kernels.
+   */
   static final List<Double> DENSITIES = List.of(0.2, 0.4, 0.6, 0.8);
 
   private static final Logger LOG = LoggerFactory.getLogger(CostProfiler.class);
 
-  /** Steps before the first sweep, enough to compile a large network's training. */
+  /**
+   * Steps before the first sweep, enough for the JIT compiler to compile a large network's kernels.
+   */
   private static final int WARM_UP_STEPS = 30;
 
   /** Steps that are timed at once. The time of longer rounds is extrapolated. */
@@ -68,18 +73,20 @@ public record CostProfiler(
 
   private static final int MAX_SWEEPS = 25;
 
-  /** A sweep changes nothing if it shortens the times by at most this fraction. */
+  /** A sweep counts as stable if it lowers the total time by at most this fraction. */
   private static final double SETTLED = 0.02;
 
-  /** The times have settled after so many sweeps in a row that change nothing. */
+  /** The times have settled after this many stable sweeps in a row. */
   private static final int SETTLED_SWEEPS = 3;
 
-  /** The times must settle within this multiple of the planned duration. */
+  /**
+   * Measuring ends after this multiple of the planned duration, even if the times have not settled.
+   */
   private static final int PATIENCE = 4;
 
   private static final double LEARNING_RATE = 0.01;
 
-  /** Standard errors that a slope must have to count. */
+  /** A slope counts only if it is at least this many standard errors. */
   private static final double SIGNIFICANT = 3;
 
   /** The standard deviation of normal noise whose median absolute deviation is 1. */
@@ -154,7 +161,8 @@ public record CostProfiler(
   /**
    * A mask whose time is measured.
    *
-   * @param layer the prunable layer that it raises; -1 for the base
+   * @param layer the prunable layer whose density it raises above the base mask's; -1 for the base
+   *     mask
    */
   record Timed(int layer, Mask mask) {}
 
@@ -182,7 +190,7 @@ public record CostProfiler(
     return new Profile(Math.max(0, median(rest(slopes, masks, seconds))), slopes);
   }
 
-  /** What the slopes leave of each mask's time. */
+  /** The residuals: each mask's time minus what the slopes explain. */
   private static double[] rest(double[] slopes, List<Timed> masks, double[] seconds) {
     Profile onlySlopes = new Profile(0, slopes);
     double[] rest = new double[seconds.length];
@@ -193,8 +201,8 @@ public record CostProfiler(
   }
 
   /**
-   * Square root of the summed squared deviations of a layer's number of weights: noise / spread is
-   * the slope's error.
+   * The square root of the summed squared deviations of a layer's weight counts. The standard error
+   * of its slope is the noise divided by this.
    */
   private static double spread(int layer, List<Timed> masks) {
     double[] weights =

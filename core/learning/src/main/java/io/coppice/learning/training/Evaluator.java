@@ -10,15 +10,18 @@ import io.coppice.engine.nn.Loss;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Measures answers and loss of a model under a mask. Not thread-safe. */
+/** Computes the metrics and the loss of a model under a mask. Not thread-safe. */
 public final class Evaluator {
 
   private static final int MAX_SAMPLES = 100;
 
-  /** Larger batches are no faster, and deep networks on large images would take gigabytes. */
+  /**
+   * Limits the activations of a batch. Larger batches are no faster, and deep networks on large
+   * images would take gigabytes.
+   */
   private static final long MAX_ACTIVATION_BYTES = 64L << 20;
 
-  /** Networks compute multiples of this many samples, or one. */
+  /** The engine computes samples in groups of this size, so batches are a multiple of it, or 1. */
   private static final int SAMPLE_GROUP = 4;
 
   private final Architecture architecture;
@@ -32,13 +35,19 @@ public final class Evaluator {
     this.fitting = new FittingNetwork(architecture, loss, batchSize, false);
   }
 
-  /** Subtracts these {@link Loss#offsets} from the logits. */
+  /**
+   * Makes this evaluator undo class weights, by subtracting these {@link Loss#offsets} from the
+   * logits.
+   */
   public Evaluator calibrated(List<Double> byClass) {
     offsets = byClass;
     return this;
   }
 
-  /** Samples per batch such that its activations stay within the bound, at least 1. */
+  /**
+   * The batch size for inference: as large as the limit on the activations' memory allows, from 1
+   * to 100.
+   */
   public static int batchSize(LayerStack stack) {
     long bounded = MAX_ACTIVATION_BYTES / (Float.BYTES * stack.activations());
     return bounded >= MAX_SAMPLES

@@ -12,8 +12,9 @@ import io.coppice.pruning.CompactStack;
 import java.util.Optional;
 
 /**
- * A network that is as small as the mask allows. If a mask cuts whole units, the tensors really
- * shrink, because small dense ones are faster than large ones with zeros. Not thread-safe.
+ * A network that is as small as the mask allows. If a mask prunes whole neurons or channels
+ * ("units"), the tensors really shrink, because small dense ones are faster than large ones with
+ * zeros. Not thread-safe.
  */
 final class FittingNetwork {
 
@@ -22,15 +23,15 @@ final class FittingNetwork {
   private final int batchSize;
   private final boolean training;
 
-  /** That of the whole network, so that cutting units does not take ND4J away. */
+  /** Chosen for the full network, so that a shrunken one can still use ND4J. */
   private final KernelPolicy policy;
 
   private Mask mask;
 
-  /** What the mask leaves; empty if it cuts no units. */
+  /** The smaller network that the mask leaves; empty if the mask removes no units. */
   private Optional<CompactStack> fitting = Optional.empty();
 
-  /** What the network has been created for; empty if for all units. */
+  /** The smaller network that {@link #network} was created for; empty if that is the full one. */
   private Optional<CompactStack> used = Optional.empty();
 
   private Network network;
@@ -57,17 +58,18 @@ final class FittingNetwork {
   }
 
   /**
-   * Takes a model's active parameters.
+   * Loads a model's active parameters, and resizes the network if the mask has changed.
    *
    * @param model in layout order
-   * @param whole whether cut units are needed, too, because someone asks for their gradients
+   * @param whole whether to keep pruned units, too, because their gradients are needed for
+   *     importance
    * @throws IllegalArgumentException if parameters or mask belong to another model
    */
   void load(float[] model, Mask wanted, boolean whole) {
     checkArgument(
         wanted.layout().equals(architecture.layout()), "The mask belongs to another model.");
     if (!wanted.equals(mask)) {
-      // Sparse layers skip cut units by themselves.
+      // Layers with sparse kernels skip pruned units anyway, so they need not shrink.
       fitting = CompactStack.of(architecture.stack(), wanted, policy.sparseUpTo());
       mask = wanted;
     }
@@ -90,17 +92,15 @@ final class FittingNetwork {
         .orElseGet(() -> network.activeDelta(model));
   }
 
-  /** What the network has of the model; empty if it has all units. */
+  /** The smaller network that is in use; empty if it is the full one. */
   Optional<CompactStack> compact() {
     return used;
   }
 
-  /** The network for the mask. */
   Network network() {
     return network;
   }
 
-  /** The network's batch. */
   LabelledBatch batch() {
     return batch;
   }

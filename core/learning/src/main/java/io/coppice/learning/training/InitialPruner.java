@@ -41,7 +41,7 @@ public final class InitialPruner {
   public static final int STEPS = DecisionRounds.INITIAL_STEPS;
 
   /**
-   * How the stage runs, as a valid definition says. Counts are in local rounds.
+   * The settings of initial pruning, from a valid definition. Counts are in local rounds.
    *
    * @param samples samples to use, at least a batch. Smaller data sets give as many full batches as
    *     they have
@@ -54,8 +54,8 @@ public final class InitialPruner {
    * @param stableTolerance a decision is stable if it changes the density by at most this fraction,
    *     at least 0
    * @param stableDecisions stable decisions in a row that end the stage, at least 1
-   * @param maxDecrease fraction of each layer's active weights that a decision offers for removal,
-   *     in [0, 1). With 0, the stage only trains
+   * @param maxDecrease fraction of each layer's active weights that are candidates for removal in a
+   *     decision, in [0, 1). With 0, the stage only trains
    * @param batchSize samples per step, at least 1
    * @param learningRate above 0
    */
@@ -149,7 +149,7 @@ public final class InitialPruner {
     private final int samplesPerRound;
     private final CostModel cost;
 
-    /** As of the last mask decision. The network has the current values. */
+    /** The parameters as of the last mask decision. The network has the current values. */
     private final float[] parameters;
 
     private final float[] importance = new float[layout.size()];
@@ -181,7 +181,7 @@ public final class InitialPruner {
           throw new CancellationException("Initial pruning was interrupted.");
         }
         round++;
-        // Once it prunes, this accuracy is only reported.
+        // After pruning has started, this accuracy is only reported, so it is measured less often.
         if ((round - 1) % Math.max(config.evaluateEvery(), start == 0 ? 1 : 10) == 0) {
           accuracy = accuracy();
           if (start == 0 && accuracy >= Math.max(config.startAccuracy(), learnt)) {
@@ -245,7 +245,7 @@ public final class InitialPruner {
     }
 
     /**
-     * The accuracy that shows that the model has learnt something. The authors take 1.5 times
+     * The accuracy that shows that the model has learnt something. PruneFL's authors take 1.5 times
      * chance. With uneven classes, chance is the share of the largest one.
      */
     private double aboveGuessing() {

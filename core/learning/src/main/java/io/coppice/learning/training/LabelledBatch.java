@@ -72,7 +72,8 @@ final class LabelledBatch {
   void forward(Dataset data, int[] indices, int from) {
     take(data, indices, from, network.batch());
     for (int i = 0; i < samples; i++) {
-      targets[i] = data.isKnown(indices[from + i]) ? targets[i] : 0; // only in ClippedGradientSum
+      // Only ClippedGradientSum passes samples without a known label.
+      targets[i] = data.isKnown(indices[from + i]) ? targets[i] : 0;
     }
     network.forward(images, logits);
   }
@@ -113,8 +114,8 @@ final class LabelledBatch {
   }
 
   /**
-   * The weighted error of the first sample, over the largest that any label would give it. An error
-   * in a number counts in full from half a deviation on. Follows {@link #forward}.
+   * The first sample's weighted error, divided by the largest that any label would give it. For
+   * regression, it reaches 1 at an error of half a standard deviation. Call {@link #forward} first.
    *
    * @param classWeights empty if all are equal
    * @return from 0 to 1, or NaN
@@ -134,7 +135,7 @@ final class LabelledBatch {
     double own = 0;
     double largest = 0;
     for (int c = 0; c < classes; c++) {
-      // Another label would raise the error of the true class by 1, and lower its own by 1.
+      // If the label were c, the gradient would be 1 higher at the true class, and 1 lower at c.
       double ofClass = c == label ? squares : squares + 2 * (1.0 + errors[label] - errors[c]);
       double weighted =
           Math.sqrt(Math.max(0, ofClass)) * (classWeights.isEmpty() ? 1 : classWeights.get(c));
@@ -170,7 +171,7 @@ final class LabelledBatch {
     return correct;
   }
 
-  /** Writes down the answers to the samples that were read. */
+  /** Adds the batch's outputs and targets to a collector. */
   void addTo(MetricsCollector sheet) {
     for (int i = 0; i < samples; i++) {
       sheet.add(logits, i * architecture.classes(), targets[i]);

@@ -42,6 +42,8 @@ public final class LocalTrainer {
   }
 
   /**
+   * Takes {@code steps} steps of SGD, and returns the change of the active parameters.
+   *
    * @param sampleIndices images of all steps one after another, {@code steps x batchSize} indices
    *     into {@code data}
    * @param steps at least 1
@@ -110,10 +112,10 @@ public final class LocalTrainer {
   }
 
   /**
-   * One step of size 1 on a single sample. Parameters and mask are those of the network from {@link
-   * #prepareSteps}.
+   * One SGD step with learning rate 1 on a single sample. Parameters and mask are those of the
+   * network from {@link #prepareSteps}.
    *
-   * @param after takes the active parameters, in layout order
+   * @param after receives the active parameters after the step, in layout order
    */
   void step(Dataset data, int sample, float[] model, Mask mask, float[] after) {
     fitting.network().load(model, mask);
@@ -127,7 +129,9 @@ public final class LocalTrainer {
     return fitting.batch().relativeError(classWeights);
   }
 
-  /** How the prunable layers were computed in the last round, in layout order. */
+  /**
+   * Which kernel, dense or sparse, computed each prunable layer in the last round, in layout order.
+   */
   public List<Network.LayerChoice> choices() {
     return fitting.network().choices();
   }

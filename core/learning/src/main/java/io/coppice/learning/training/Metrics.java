@@ -1,4 +1,7 @@
 package io.coppice.learning.training;
 
-/** How good a model's answers are. Those of several test sets can be added up. */
+/**
+ * The metrics of a classifier or a regression on a test set. Those of several test sets can be
+ * merged.
+ */
 public sealed interface Metrics permits ClassMetrics, NumberMetrics {}

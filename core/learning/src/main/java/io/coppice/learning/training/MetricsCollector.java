@@ -6,14 +6,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalDouble;
 
-/** Collects the answers to a data set, sample by sample. */
+/** Accumulates {@link Metrics}, sample by sample. */
 interface MetricsCollector {
 
   /**
-   * Takes the answer to the next sample.
+   * Adds the network's outputs for the next sample.
    *
-   * @param outputs of the network; the sample's start at {@code offset}
-   * @param wanted number of its class, or scaled number
+   * @param outputs holds the sample's values from {@code offset} on
+   * @param wanted the index of the true class, or the standardised target
    */
   void add(float[] outputs, int offset, float wanted);
 
@@ -26,13 +26,16 @@ interface MetricsCollector {
         .orElseGet(() -> new Classes(outputs, samples));
   }
 
-  /** Counts right and wrong answers. */
+  /** Collects the metrics of a classifier. */
   final class Classes implements MetricsCollector {
     private final int[] samples;
     private final int[] predicted;
     private final int[] correct;
 
-    /** With two classes: by how much the second is likelier, and whether it is right. */
+    /**
+     * For the AUC of two classes: each sample's logit difference as a sortable integer, with its
+     * label in the lowest bit.
+     */
     private final long[] ranked;
 
     private int size;
@@ -56,7 +59,7 @@ interface MetricsCollector {
       }
     }
 
-    /** A whole number in the same order as the floats. */
+    /** Maps a float to an integer that sorts in the same order. */
     private static long sortable(float value) {
       int bits = Float.floatToIntBits(value + 0f); // +0 and -0 are equal
       return bits < 0 ? bits ^ Integer.MAX_VALUE : bits;
@@ -71,7 +74,10 @@ interface MetricsCollector {
       return Arrays.stream(counts).boxed().toList();
     }
 
-    /** The share of all pairs of both classes that are in the right order; ties count half. */
+    /**
+     * The share of positive-negative pairs in which the positive sample scores higher; ties count
+     * half.
+     */
     OptionalDouble auc() {
       if (ranked.length == 0 || samples[0] == 0 || samples[1] == 0) {
         return OptionalDouble.empty();
@@ -91,7 +97,7 @@ interface MetricsCollector {
     }
   }
 
-  /** Adds up errors. */
+  /** Collects the metrics of a regression. */
   final class Numbers implements MetricsCollector {
     private final double deviation;
     private final double[] sums = new double[5];

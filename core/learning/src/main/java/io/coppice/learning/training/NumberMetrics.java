@@ -3,33 +3,33 @@ package io.coppice.learning.training;
 import java.util.OptionalDouble;
 
 /**
- * Errors of predicted numbers, as means over the samples, in the unit of the target.
+ * The errors of a regression, as means over the samples, in the unit of the target.
  *
- * @param error distance of the answer from the right number
- * @param distance of the run's mean from the right number: the error of always saying the mean
- * @param squaredError square of the error
- * @param offset the right number minus the run's mean
- * @param squaredOffset square of the offset
+ * @param error the mean absolute error
+ * @param distance the mean absolute error of always predicting the run's mean
+ * @param squaredError the mean squared error
+ * @param offset the mean of the true value minus the run's mean
+ * @param squaredOffset the mean square of that difference
  */
 public record NumberMetrics(
     double error, double distance, double squaredError, double offset, double squaredOffset)
     implements Metrics {
 
   /**
-   * The explained share of the variance; empty if all right numbers are the same. Below 0, always
-   * saying the test set's mean would be better.
+   * R², the explained share of the variance; empty if all true values are the same. Below 0, always
+   * predicting the test set's mean would be better.
    */
   public OptionalDouble r2() {
     double variance = squaredOffset - offset * offset;
-    return variance > 1e-12 * squaredOffset // less is only rounding
+    return variance > 1e-12 * squaredOffset // a smaller variance is only a rounding error
         ? OptionalDouble.of(1 - squaredError / variance)
         : OptionalDouble.empty();
   }
 
   /**
-   * The answers on both test sets.
+   * Merges the metrics of two test sets.
    *
-   * @param share of the other one in all samples, in [0, 1]
+   * @param share the other set's share of all samples, in [0, 1]
    */
   public NumberMetrics plus(NumberMetrics other, double share) {
     return new NumberMetrics(

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Classifies images with a trained model, batch by batch. Reading and computing are separate, so
+ * Computes a trained model's predictions, batch by batch. Reading and computing are separate, so
  * that each can be timed. Not thread-safe.
  */
 public final class Predictor {
@@ -41,7 +41,7 @@ public final class Predictor {
   public Predictor(Architecture architecture, Loss loss, float[] parameters, Mask mask, int batch) {
     this.architecture = architecture;
     this.loss = loss;
-    // A single answer should not wait for ND4J to load.
+    // A single prediction should not wait for ND4J to load.
     KernelPolicy policy = batch == 1 ? KernelPolicy.DEFAULT : KernelPolicy.of(architecture.stack());
     this.network = Network.forInference(architecture.stack(), batch, policy);
     this.images = new float[Math.multiplyExact(batch, architecture.stack().input().size())];
@@ -49,13 +49,19 @@ public final class Predictor {
     network.load(parameters, mask);
   }
 
-  /** Subtracts these {@link Loss#offsets} for probabilities and predicted classes. */
+  /**
+   * Makes this predictor undo class weights in probabilities and predicted classes, by subtracting
+   * these {@link Loss#offsets} from the logits.
+   */
   public Predictor calibrated(List<Double> byClass) {
     offsets = byClass;
     return this;
   }
 
-  /** From now on, answers with a blend of which this network is the common member. */
+  /**
+   * Makes this predictor use a blend, with its own network as the common model. Returns this
+   * predictor.
+   */
   public Predictor blended(Blend members) {
     blend = members;
     Architecture layers = Blend.architecture(architecture);
@@ -68,7 +74,6 @@ public final class Predictor {
     return this;
   }
 
-  /** The batch size. */
   public int batch() {
     return network.batch();
   }
@@ -115,7 +120,10 @@ public final class Predictor {
     }
   }
 
-  /** Leaves the offsets in the logits, as a network does. */
+  /**
+   * Replaces the logits by the blend's. It adds the class weights' offsets back in, because readers
+   * of the logits subtract them.
+   */
   private void blend() {
     float[] ofOwn = own == null ? new float[logits.length] : own.logits;
     if (own != null) {
@@ -151,13 +159,15 @@ public final class Predictor {
   }
 
   /**
+   * A raw output, not corrected for class weights.
+   *
    * @param sample index in the batch
    */
   public float logit(int sample, int label) {
     return logits[at(sample) + label];
   }
 
-  /** What the last layer with parameters has read, as {@code [batch, features]}. */
+  /** The input of the last layer with parameters, as {@code [batch, features]}. */
   public float[] features() {
     return network.input(architecture.stack().parameterised().getLast().layer().name());
   }
@@ -167,7 +177,10 @@ public final class Predictor {
     return LabelledBatch.highest(corrected(sample), 0, classes());
   }
 
-  /** The class with the highest logit, where class weights favour the rare ones. */
+  /**
+   * The class with the highest raw logit. Unlike {@link #predicted}, it keeps the class weights'
+   * preference for rare classes.
+   */
   public int favoured(int sample) {
     return LabelledBatch.highest(logits, at(sample), architecture.classes());
   }

@@ -24,7 +24,10 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
 
   private static final int RESAMPLES = 400;
 
-  /** The bootstrap is too sure of itself with fewer independent groups, or samples of a class. */
+  /**
+   * The fewest independent groups, and samples of a class, for a bootstrap. With fewer, its
+   * intervals are too narrow.
+   */
   private static final int MIN_GROUPS = 10;
 
   private static final int MIN_OF_CLASS = 5;
@@ -38,7 +41,7 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
   }
 
   /**
-   * A model's outputs, sample after sample.
+   * A model's outputs, as {@code [samples, classes]}.
    *
    * @param model all parameters, in layout order
    */
@@ -48,12 +51,12 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
     return predictor.calibrated(offsets).outputs(samples);
   }
 
-  /** The score of {@link #outputs}; NaN if the samples do not define it. */
+  /** The score of {@link #outputs}; NaN if it is undefined, such as the AUC of a single class. */
   public double of(float[] outputs) {
     return of(outputs, _ -> true);
   }
 
-  /** The score of {@link #outputs} on the chosen samples; NaN if they do not define it. */
+  /** The score of {@link #outputs} on the chosen samples; NaN if it is undefined. */
   public double of(float[] outputs, IntPredicate chosen) {
     return of(outputs, IntStream.range(0, samples.size()).filter(chosen).toArray());
   }
@@ -89,8 +92,8 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
   }
 
   /**
-   * Like {@link #gain(float[], float[])}, on the chosen samples. It draws blocks of neighbours,
-   * because those are often of one person or machine that no column names.
+   * Like {@link #gain(float[], float[])}, on the chosen samples. It resamples blocks of
+   * neighbouring rows, because those often belong to one person or machine that no column names.
    */
   public Optional<Interval> gain(float[] outputs, float[] baseline, IntPredicate chosen) {
     List<int[]> groups =
@@ -122,12 +125,16 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
     }
     int tail = gains.length / 40;
     Interval found = new Interval(gains[tail], gains[gains.length - 1 - tail]);
-    // Models that agree on all of n samples may still differ on 3 / n of all others.
+    // The rule of three: models that agree on all n groups may still differ on a share of 3 / n of
+    // new ones.
     double unseen = found.low() == found.high() ? 3.0 / groups.length : 0;
     return Optional.of(new Interval(found.low() - unseen, found.high() + unseen));
   }
 
-  /** The samples of as many groups, drawn with replacement. */
+  /**
+   * One bootstrap resample: draws as many groups as there are, with replacement, and returns their
+   * samples.
+   */
   private static int[] resample(int[][] groups, Random random) {
     int[][] drawn = new int[groups.length][];
     int size = 0;

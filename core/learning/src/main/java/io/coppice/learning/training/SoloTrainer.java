@@ -15,8 +15,8 @@ import java.util.Random;
  * @param pause called between steps; it may wait for more urgent work
  */
 /*
- *  It tries ever longer trainings, each with a learning rate that falls to 0. Weights are pulled
- *  towards 0, the more the fewer samples there are.
+ * It tries ever longer trainings, each with a learning rate that falls to 0. The weight decay is
+ * stronger with fewer samples.
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record SoloTrainer(
@@ -24,23 +24,23 @@ public record SoloTrainer(
 
   private static final int BATCH = 20;
 
-  /** Between two changes of the learning rate. */
+  /** Steps between two changes of the learning rate. */
   private static final int STEPS = 25;
 
   private static final int SHORTEST = 2 * STEPS;
 
-  /** In steps. Those on images take much longer. */
+  /** The longest training, in steps. Images get fewer, because their steps take much longer. */
   private static final int MAX_STEPS = 12_800;
 
   private static final int MAX_STEPS_ON_IMAGES = 3_200;
 
-  /** Few samples get 800 steps anyway. */
+  /** Limits the passes over the data. But 800 steps are always allowed, however few the samples. */
   private static final int MAX_EPOCHS = 150;
 
   /**
-   * How to train.
+   * The length and the learning rate of one training.
    *
-   * @param rate of the first step
+   * @param rate the learning rate of the first step
    */
   public record Plan(int steps, double rate) {}
 
@@ -65,7 +65,7 @@ public record SoloTrainer(
             16 * SHORTEST,
             train.kind() == DataKind.IMAGES ? MAX_STEPS_ON_IMAGES : MAX_STEPS);
     Trial last = best;
-    // One length without a gain may be chance, or a slow start.
+    // Stops only after two lengths without a gain, because one may be chance, or a slow start.
     for (int steps = 4 * SHORTEST;
         steps <= Math.min(longest, 16 * best.plan().steps());
         steps *= 4) {
@@ -75,7 +75,7 @@ public record SoloTrainer(
     return best;
   }
 
-  /** One training. It takes smaller steps if those of the plan diverge. */
+  /** Trains by a plan. If that diverges, it tries again with a quarter of the learning rate. */
   private Trial trial(Plan plan, Dataset train, Dataset heldOut) {
     float[] model = train(plan, train);
     double found = loss(model, heldOut);
@@ -84,14 +84,17 @@ public record SoloTrainer(
         : trial(new Plan(plan.steps(), plan.rate() / 4), train, heldOut);
   }
 
-  /** The mean loss of a model; infinite if it is no number. */
+  /** The mean loss of a model; infinite instead of NaN. */
   private double loss(float[] model, Dataset samples) {
     Evaluator evaluator = new Evaluator(network, loss);
     double found = evaluator.evaluate(model, mask, samples).meanLoss();
     return Double.isNaN(found) ? Double.POSITIVE_INFINITY : found;
   }
 
-  /** The parameters after a trial's plan on all samples, or the trial's own if that goes wrong. */
+  /**
+   * Repeats a trial's plan on all samples, and returns the parameters. If that more than doubles
+   * the loss, it returns the trial's own.
+   */
   public float[] finish(Trial trial, Dataset all) {
     float[] model = train(trial.plan(), all);
     return loss(model, all) <= 2 * loss(trial.model(), all) ? model : trial.model();

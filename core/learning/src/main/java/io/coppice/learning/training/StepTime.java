@@ -8,12 +8,15 @@ import io.coppice.engine.nn.Loss;
 import java.util.function.IntToDoubleFunction;
 import java.util.stream.IntStream;
 
-/** Measures how long a training step takes, without what a round needs once. */
+/** Measures how long one training step takes, without the setup that a round needs once. */
 public final class StepTime {
 
   private static final int MORE_STEPS = 3;
 
-  /** Long enough for Java to compile the kernels, which are far slower until then. */
+  /**
+   * The measuring time. It is long enough for the JIT compiler to compile the kernels, which are
+   * far slower until then.
+   */
   private static final long NANOS = 750_000_000L;
 
   private StepTime() {}
