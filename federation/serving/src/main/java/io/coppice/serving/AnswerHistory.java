@@ -12,15 +12,22 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.header.Header;
 
 /**
- * Finds out from the output topic which records have an answer. The offsets of a consumer group are
- * not enough, because Kafka deletes them after seven idle days, and tools can reset them.
+ * Searches the output topic to find which input records already have a prediction ("answer"). The
+ * offsets of a consumer group are not enough, because Kafka deletes them after seven idle days, and
+ * tools can reset them.
  */
 final class AnswerHistory implements AutoCloseable {
 
-  /** Each answer has this header. Its value is a prefix, followed by the offset of its record. */
+  /**
+   * Each answer has this header. Its value is a prefix that identifies the consumer group and the
+   * input partition, followed by the input record's offset.
+   */
   static final String HEADER = "coppice-source";
 
-  /** An output partition may hold no answer for the prefix, so the search must end early. */
+  /**
+   * Limits the backward search, because an output partition may hold no answer with the prefix at
+   * all.
+   */
   private static final int MAX_SEARCHED = 100_000;
 
   private static final Duration POLL = Duration.ofMillis(200);
@@ -56,7 +63,7 @@ final class AnswerHistory implements AutoCloseable {
     return answered;
   }
 
-  /** Returns -1 for the header of any other record. */
+  /** The input offset in a header; -1 if the header is missing, or has another prefix. */
   private static long offset(Header header, String prefix) {
     String text = header == null || header.value() == null ? "" : new String(header.value(), UTF_8);
     String rest = text.startsWith(prefix) ? text.substring(prefix.length()) : "";

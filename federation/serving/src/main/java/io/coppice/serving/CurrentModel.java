@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The model that gives the answers. When its file changes, the new model takes over. */
+/** Holds the model that {@code predict} uses, and reloads it when its file changes. */
 public final class CurrentModel implements AutoCloseable {
 
   private static final Duration CHECK = Duration.ofSeconds(1);
@@ -43,8 +43,10 @@ public final class CurrentModel implements AutoCloseable {
   }
 
   /**
+   * Loads a model from a file.
+   *
    * @param prepare applies the user's options to each model that is read
-   * @param err is told about each new or refused model
+   * @param err gets a message for each new or refused model
    * @throws DataFormatException if the file holds no model
    */
   public CurrentModel(Path file, Consumer<ModelCard> prepare, PrintWriter err) {
@@ -67,7 +69,10 @@ public final class CurrentModel implements AutoCloseable {
     return current.card.model().data();
   }
 
-  /** The run, and the start of the file's SHA-256; for a model from a log, run and round. */
+  /**
+   * Identifies the model in the output: its run and the start of its file's SHA-256. A model from a
+   * log has run and round instead.
+   */
   String name() {
     return current.name;
   }
@@ -83,7 +88,10 @@ public final class CurrentModel implements AutoCloseable {
     }
   }
 
-  /** Changes whenever the model or one of its companion files does, also behind a link. */
+  /**
+   * A fingerprint that changes whenever the model or one of its companion files does. It follows
+   * symbolic links.
+   */
   private static List<Object> stamp(Path path) {
     List<Object> stamp = new ArrayList<>();
     for (Path part : List.of(path, Path.of(path + ".card.json"), NoveltyDetector.beside(path))) {
@@ -96,7 +104,10 @@ public final class CurrentModel implements AutoCloseable {
     return stamp;
   }
 
-  /** Looks at the file, at most once per second. Returns whether another model has taken over. */
+  /**
+   * Reloads the model if its file has changed, checking at most once per second. Returns whether
+   * the model was replaced.
+   */
   boolean refresh() {
     if (file.isEmpty() || System.nanoTime() - checkedAt < CHECK.toNanos()) {
       return false;
@@ -117,7 +128,7 @@ public final class CurrentModel implements AutoCloseable {
   private boolean takeOver(Loaded next) {
     Optional<String> difference = difference(next);
     if (difference.isPresent() || !stamp(file.orElseThrow()).equals(stamp)) {
-      next.model.close(); // if the file has changed while it was read, the next look finds it
+      next.model.close(); // if the file changed while it was read, the next refresh reloads it
       return difference.isPresent()
           && keep("%s %s. Restart to use it.".formatted(next.name, difference.get()));
     }
@@ -137,7 +148,10 @@ public final class CurrentModel implements AutoCloseable {
     return false;
   }
 
-  /** Producers of the records and readers of the answers rely on these properties. */
+  /**
+   * Why a new model cannot replace the current one; empty if it can. Inputs and classes must stay
+   * the same, because producers of records and readers of predictions rely on them.
+   */
   private Optional<String> difference(Loaded next) {
     DataSpec other = next.card.model().data();
     if (!Set.copyOf(next.model.columns()).equals(Set.copyOf(model().columns()))

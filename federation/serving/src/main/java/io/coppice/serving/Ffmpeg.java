@@ -28,20 +28,25 @@ final class Ffmpeg implements AutoCloseable {
   /** A frame with its time since the start of the video. */
   record Timed(long millis, Frame frame) {}
 
-  /** The picture as a player shows it. */
+  /**
+   * The ffmpeg filters that keep the full picture, stretched to square pixels as a player shows it.
+   */
   static final String FULL_SIZE = "scale='round(iw*sar)':ih,format=rgb24";
 
-  /** What {@code print} in a filter writes. */
+  /** Matches the aspect ratio that the crop filter of {@link #fitting} prints. */
   private static final Pattern NUMBER = Pattern.compile("(?:\\[.*] )?(\\d+\\.\\d+)");
 
-  /** Raw frames have no time, and rates vary. So these filters print it to standard error. */
+  /**
+   * Filters that print each frame's timestamp to standard error. Raw frames carry none, and frame
+   * rates vary.
+   */
   private static final String PRINT_TIMES =
       ",settb=1/1000,metadata=add:key=coppice:value=1"
           + ",metadata=print:key=coppice:direct=1:file='pipe\\:2'";
 
   private static final Pattern TIME = Pattern.compile("frame:\\d+ +pts:(-?\\d+)?");
 
-  /** Lines that say nothing about the source. */
+  /** Matches lines of ffmpeg's standard error that report no problem with the source. */
   private static final Pattern NOISE =
       Pattern.compile("coppice=1|monotonic|message repeated|Did you mean|^\\s*$");
 
@@ -51,7 +56,7 @@ final class Ffmpeg implements AutoCloseable {
   private final Thread messageReader;
   private final BlockingQueue<Timed> frames = new ArrayBlockingQueue<>(2);
 
-  /** Arrays to use again. A camera's frames would fill the heap within seconds. */
+  /** Pixel buffers for reuse. Allocating one per frame would fill the heap within seconds. */
   private final Queue<byte[]> free = new ConcurrentLinkedQueue<>();
 
   private Optional<Timed> taken = Optional.empty();
@@ -80,7 +85,7 @@ final class Ffmpeg implements AutoCloseable {
   private static List<String> command(VideoSource source, String scaling) throws IOException {
     List<String> command = new ArrayList<>(List.of("ffmpeg", "-nostdin", "-loglevel", "error"));
     command.addAll(source.options());
-    // Each thread holds back a frame.
+    // Each decoding thread delays the output by one frame, so live sources get only two.
     command.addAll(List.of("-threads", source.isLive() ? "2" : "0", "-i", source.input()));
     command.addAll(List.of("-vf", scaling + PRINT_TIMES));
     command.addAll(List.of(isOld() ? "-vsync" : "-fps_mode", "passthrough"));
@@ -88,7 +93,7 @@ final class Ffmpeg implements AutoCloseable {
     return command;
   }
 
-  /** Version 5.1 has renamed an option. */
+  /** Whether ffmpeg is older than 5.1, which renamed {@code -vsync} to {@code -fps_mode}. */
   private static boolean isOld() throws IOException {
     try (InputStream out = new ProcessBuilder("ffmpeg", "-version").start().getInputStream()) {
       return new String(out.readAllBytes(), UTF_8).matches("(?s)ffmpeg version n?(4\\.|5\\.0).*");
@@ -99,7 +104,10 @@ final class Ffmpeg implements AutoCloseable {
     return "scale=" + picture.width() + ":" + picture.height() + ",format=rgb24";
   }
 
-  /** Filters that treat a frame as {@link ImageInput} treats a photo. Pixels may not be square. */
+  /**
+   * The ffmpeg filters that crop, pad or stretch a frame as {@link ImageInput} does a photo. They
+   * allow for pixels that are not square.
+   */
   static String fitting(ImageInput input) {
     String smoothly = ":flags=bilinear+accurate_rnd+full_chroma_int+full_chroma_inp,format=rgb24";
     String filters =
@@ -130,7 +138,8 @@ final class Ffmpeg implements AutoCloseable {
           millis = time.group(1) == null ? millis : Long.parseLong(time.group(1));
           times.add(millis);
         } else if (!NOISE.matcher(line).find()) {
-          // The reason comes last. What is before it may quote parts of the address.
+          // Keeps only the reason, which comes last. The text before it may quote the address,
+          // including its password.
           complaint =
               line.replace(source.input(), "").replaceAll("^.*(: |] )|\\S*://\\S*|\\.$", "");
         }
@@ -176,7 +185,9 @@ final class Ffmpeg implements AutoCloseable {
         : Optional.empty();
   }
 
-  /** The next frame. Empty if none comes in a moment. The next call may overwrite its pixels. */
+  /**
+   * The next frame; empty if none arrives within 100 ms. The next call may overwrite its pixels.
+   */
   Optional<Timed> poll() throws InterruptedException {
     taken.ifPresent(done -> free.add(done.frame().rgb()));
     taken = Optional.ofNullable(frames.poll(100, TimeUnit.MILLISECONDS));
@@ -197,7 +208,7 @@ final class Ffmpeg implements AutoCloseable {
     return complaint.isEmpty() ? Optional.empty() : Optional.of("ffmpeg: " + complaint);
   }
 
-  /** Waits for the end, because only one process can have a camera. */
+  /** Kills ffmpeg, and waits until it has ended, because only one process can open a camera. */
   @Override
   public void close() {
     frameReader.interrupt();

@@ -6,15 +6,15 @@ package io.coppice.serving;
  */
 final class LiveClock {
 
-  /** By how much a frame may be late, even if the source has never paused. */
+  /** How late a frame may be before the clock is corrected, even if the source has never paused. */
   private static final long JITTER = 1000;
 
-  /** By how much the longest wait fades, as a share of the time that plays. */
+  /** How fast {@link #longestWait} decays, as a share of the video time that passes. */
   private static final double FADING = 0.05;
 
   private final long maxBacklog;
 
-  /** By how much the work on recent frames took longer than they play. */
+  /** By how much the processing of recent frames has exceeded their duration in the video. */
   private long backlog;
 
   /** By how much recent timestamps have fallen behind the time of day. */
@@ -31,6 +31,7 @@ final class LiveClock {
 
   /**
    * @param start the first frame's {@link #millis}
+   * @param maxBacklog how far processing may fall behind before frames are skipped
    */
   LiveClock(long start, long maxBacklog) {
     this.millis = start;
@@ -38,11 +39,11 @@ final class LiveClock {
   }
 
   /**
-   * Takes the next frame.
+   * Advances to the next frame.
    *
    * @param stamp its timestamp in the stream
-   * @param idleSince when the work on the last frame ended, since 1970
-   * @param now since 1970
+   * @param idleSince when the work on the previous frame ended, since the epoch
+   * @param now the current time since the epoch
    */
   void next(long stamp, long idleSince, long now) {
     if (hasStarted) {
@@ -51,10 +52,12 @@ final class LiveClock {
       double faded = Math.clamp(longestWait - waited, 0, FADING * played);
       longestWait = Math.max(longestWait - faded, (double) waited);
       backlog = waited > played ? 0 : Math.max(0, backlog + idleSince - takenAt - played);
-      // MJPEG has no timestamps, so ffmpeg invents 25 per second, however few frames come.
+      // Adds time that the timestamps lack. MJPEG has none, so ffmpeg assumes 25 frames per second,
+      // however few arrive.
       long missing =
           Math.max(0, now - backlog - Math.round(2 * longestWait) - JITTER - timeOfDay - played);
-      // Making up for an old stall is no drift, and no two clocks agree exactly.
+      // Does not count as drift what the decay of an old stall adds, or a difference of 1 % between
+      // the two clocks.
       drift = Math.max(0, drift + missing - 2 * faded - played / 100.0);
       millis += played + missing;
       timeOfDay = Math.min(now, timeOfDay + played + missing);
@@ -71,7 +74,7 @@ final class LiveClock {
     return millis;
   }
 
-  /** When the frame would have arrived without bursts, since 1970. Never in the future. */
+  /** When the frame would have arrived without bursts, since the epoch. Never in the future. */
   long timeOfDay() {
     return timeOfDay;
   }

@@ -20,7 +20,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Tells when objects appear, change their class and leave, and saves their crops. */
+/** Reports when tracked objects appear, change their class and leave, and saves their crops. */
 final class ObjectEvents {
 
   /** After this time without a usable picture, the user is told. */
@@ -29,7 +29,7 @@ final class ObjectEvents {
   private final ObjectTracker tracker;
   private final Optional<TrackCrops> crops;
 
-  /** The class that was last shown, by track. */
+  /** The class that was last reported, by track number. */
   private final Map<Integer, String> shown = new HashMap<>();
 
   private final BitSet ignored = new BitSet();
@@ -47,7 +47,10 @@ final class ObjectEvents {
     tracker.use(model);
   }
 
-  /** The objects that a frame shows, without those that are background. */
+  /**
+   * Tracks the objects in the next frame, and reports changes to {@code events}. Returns the
+   * visible objects, without those classified as background.
+   */
   List<TrackedObject> next(Frame frame, long millis, Consumer<VideoEvent> events)
       throws IOException {
     List<TrackedObject> objects = tracker.next(frame, millis);
@@ -101,7 +104,7 @@ final class ObjectEvents {
     return (object.track() + " " + name(object.prediction(), " ")).strip();
   }
 
-  /** Class and probability, as far as there are any, each followed by the separator. */
+  /** Class and probability as text, each followed by the separator. A missing one is left out. */
   private static String name(Prediction prediction, String separator) {
     Double probability = probability(prediction);
     return (prediction.label() == null ? "" : PlainText.line(prediction.label()) + separator)
@@ -112,7 +115,7 @@ final class ObjectEvents {
     return prediction.isUnknown() ? null : prediction.probabilities().get(prediction.label());
   }
 
-  /** Lets all objects leave, because the video has ended or broken off. */
+  /** Reports all tracked objects as leaving, because the video has ended or broken off. */
   void end(Consumer<VideoEvent> events) throws IOException {
     tracker.end().forEach(object -> tell(object, events));
     if (crops.isPresent()) {

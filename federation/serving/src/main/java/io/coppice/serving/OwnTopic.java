@@ -32,8 +32,8 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * A topic of the partner's own Kafka. Its address always names the brokers, and no default or
- * environment variable counts, so that rows cannot reach the coalition's cluster by accident.
+ * A topic in the partner's own Kafka cluster. Its address must name the brokers. Defaults and
+ * environment variables are ignored, so that rows cannot reach the coalition's cluster by accident.
  */
 public record OwnTopic(String brokers, String name, ClientConfigFile config) {
 
@@ -77,7 +77,8 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
   }
 
   /**
-   * @param id tells a topic from an earlier one with the same name; zero if it was just created
+   * @param id distinguishes a topic from an earlier one with the same name; zero if it was just
+   *     created
    */
   record Description(Uuid id, int partitions) {}
 
@@ -118,7 +119,10 @@ public record OwnTopic(String brokers, String name, ClientConfigFile config) {
         });
   }
 
-  /** Such as "compact,delete"; empty if this client may not ask for it. */
+  /**
+   * The topic's {@code cleanup.policy}, such as "compact,delete"; empty if this client cannot read
+   * it.
+   */
   String cleanupPolicy() throws InterruptedException {
     ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, name);
     try {

@@ -6,12 +6,18 @@ import java.text.Normalizer;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/** Draws boxes with names into frames. The partners' Java has no fonts, so it has its own. */
+/**
+ * Draws labelled boxes into frames. It has its own bitmap font, because the Java runtime in the
+ * partners' archive has no fonts.
+ */
 final class Painter {
 
   private static final String LETTERS = "?0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ .,-_:";
 
-  /** Five columns for each letter. A column's lowest bit is its top row. */
+  /**
+   * The font: five bytes for each of the {@link #LETTERS}, one per column. A byte's lowest bit is
+   * the top row.
+   */
   private static final byte[] COLUMNS =
       HexFormat.of()
           .parseHex(
@@ -24,12 +30,17 @@ final class Painter {
                   + "1f2040201f3f4038403f631408146307087008076151494543"
                   + "000000000000606000000050300000080808080840404040400036360000");
 
-  /** Bright enough for black letters, and apart for colour-blind people (Okabe and Ito). */
+  /**
+   * Bright enough for black letters, and distinguishable for colour-blind people (after Okabe and
+   * Ito).
+   */
   private static final int[] COLOURS = {0xf0e442, 0x56b4e9, 0xe69f00, 0x2fd0a0, 0xe79ac4, 0xffffff};
 
   private Painter() {}
 
   /**
+   * Draws a box and its name into the frame's pixels.
+   *
    * @param number chooses the colour
    */
   static void draw(Frame frame, Box box, String name, int number) {

@@ -17,12 +17,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
-/** Answers each line of CSV or JSON as soon as it arrives, in constant memory. */
+/** Predicts each line of CSV or JSON from a pipe as soon as it arrives, in constant memory. */
 public final class PipePrediction {
 
   private static final int MAX_BYTES = 1 << 20;
 
-  /** After so many broken lines at the start, the input is in another format. */
+  /** After this many broken lines at the start, the input is taken to be in another format. */
   private static final int MAX_BROKEN = 100;
 
   private static final Optional<String> NO_KEY = Optional.of("");
@@ -54,8 +54,8 @@ public final class PipePrediction {
   }
 
   /**
-   * Whether the input has the model's columns, but also broken, wrapped or incomplete records, or
-   * no record at all. It consumes the input.
+   * Whether the input has the model's columns, but also broken or incomplete records, or records
+   * inside an envelope. Input without any record counts, too. This consumes the input.
    */
   public boolean hasBadRecords() throws IOException {
     if (isDocument()) {
@@ -85,16 +85,18 @@ public final class PipePrediction {
   }
 
   /**
-   * Answers until the input ends.
+   * Writes a prediction for each record, until the input ends.
    *
-   * @param namesModel whether each answer has the column {@code model}
+   * @param namesModel whether to reload the model when its file changes, and name it in the column
+   *     {@code model}
    * @throws UserError if a CSV header lacks a column, or no line can be read
    */
   public void run(Writer out, boolean isJson, boolean namesModel, BooleanSupplier isStopped)
       throws IOException {
     RowWindows windows = predictor.newWindows();
     PredictionWriter writer = isJson ? new PredictionWriter(out, true, List.of()) : null;
-    // CSV needs its header first, and only a readable record tells which fields are copied.
+    // Holds back output rows until the CSV header is known. Only a readable record shows which
+    // input fields are copied to the output.
     List<Map<String, Object>> waiting = new ArrayList<>();
     long number = 0;
     for (byte[] line; !isStopped.getAsBoolean() && (line = nextLine()) != null; ) {
@@ -181,7 +183,7 @@ public final class PipePrediction {
         namesModel ? Optional.of(predictor.current.name()) : Optional.empty());
   }
 
-  /** Null at the end. Of a line that is too long, only the start is kept. */
+  /** The next line, or null at the end. Of a line that is too long, only the start is kept. */
   private byte[] nextLine() throws IOException {
     ByteArrayOutputStream line = new ByteArrayOutputStream(256);
     int next;

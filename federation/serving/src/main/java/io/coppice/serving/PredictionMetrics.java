@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
 
-/** How a {@code predict} is doing, for its summary, its health and its metrics. Thread-safe. */
+/**
+ * Counts the predictions of {@code coppice predict}, for its summary, health check and metrics.
+ * Thread-safe.
+ */
 public final class PredictionMetrics {
 
   private final LongAdder plain = new LongAdder();
@@ -25,7 +28,10 @@ public final class PredictionMetrics {
         .increment();
   }
 
-  /** Says why no answers can be given now, and returns whether that is news. */
+  /**
+   * Sets or clears the reason why no predictions are possible now. Returns whether that starts or
+   * ends an outage.
+   */
   boolean setFault(Optional<String> why) {
     boolean isNews = fault.isPresent() != why.isPresent();
     fault = why;

@@ -48,9 +48,11 @@ public final class PredictionReport {
   private final BitSet answered = new BitSet();
 
   /**
+   * Reads the data, and predicts them.
+   *
    * @param path a file or a directory
    * @param trainedOn the owner's training data, if they are known
-   * @param regions of each image, by name; none for whole images
+   * @param regions the parts of each image to predict, by name; empty for whole images
    * @throws UserError if the data cannot be read, or do not fit the model
    */
   public PredictionReport(
@@ -97,7 +99,7 @@ public final class PredictionReport {
         "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
   }
 
-  /** Writes all answers, and returns the first ones as a table for people. */
+  /** Writes all predictions, and returns the first ten as a table for the terminal. */
   public TextTable write(Writer out, boolean isJson) throws IOException {
     boolean areImages = data.samples().areImages();
     boolean areWindows = rows.isPresent() && data.width() > 1;
@@ -112,7 +114,7 @@ public final class PredictionReport {
     }
     PredictionWriter writer = new PredictionWriter(out, isJson, titles, model);
     TextTable first = new TextTable(writer.titles().size(), writer.titles().toArray(String[]::new));
-    // People put the answers beside their table, so each of its rows needs a line.
+    // Users paste the predictions beside their table, so even an unreadable row gets a line.
     BitSet leftOut = data.leftOutRows();
     for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
       List<String> cells;
@@ -138,7 +140,10 @@ public final class PredictionReport {
     return first;
   }
 
-  /** The score leaves these samples out, although each of their answers is wrong. */
+  /**
+   * Warns about samples whose class the model does not know. The score leaves them out, although
+   * all their predictions are wrong.
+   */
   private void noteUnknownClasses(Notes notes) {
     Dataset inputs = answers.inputs();
     List<String> names =
@@ -156,7 +161,7 @@ public final class PredictionReport {
   }
 
   /**
-   * What a person should know about the answers as a whole.
+   * Notes and warnings about the predictions as a whole, such as their score and signs of drift.
    *
    * @param tested the model's accuracy on test data, if it is known
    */

@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Writes answers one by one, as CSV or as JSON lines. Both have the same columns. */
+/** Writes predictions one by one, as CSV or as JSON lines. Both have the same columns. */
 final class PredictionWriter {
 
   private static final ObjectMapper JSON =
@@ -36,14 +36,14 @@ final class PredictionWriter {
 
   /**
    * @param out the caller flushes and closes it
-   * @param keys titles of the columns that say what an answer is about
+   * @param keys titles of the first columns, which identify the sample
    */
   PredictionWriter(Writer out, boolean isJson, List<String> keys, DataSpec model)
       throws IOException {
     this(out, isJson, titles(keys, model));
   }
 
-  /** For rows with other columns than a whole prediction. */
+  /** A writer with exactly these columns, instead of those of a model's prediction. */
   PredictionWriter(Writer out, boolean isJson, List<String> titles) throws IOException {
     this.out = out;
     this.isJson = isJson;
@@ -64,7 +64,7 @@ final class PredictionWriter {
     return titles;
   }
 
-  /** Renames a column of the input that collides with one of the answer. */
+  /** Renames an input column whose title collides with an output column. */
   private static String freeTitle(String wanted, Predicate<String> isTaken) {
     String title = wanted;
     while (title.equals(DIAGNOSTICS) || isTaken.test(title)) {
@@ -78,7 +78,7 @@ final class PredictionWriter {
   }
 
   /**
-   * Writes an answer.
+   * Writes a prediction.
    *
    * @param keys a text or a number for each key column
    * @return the cells as text
@@ -97,9 +97,10 @@ final class PredictionWriter {
   }
 
   /**
-   * The cells of the answer to a record of a stream, by their titles.
+   * The output row for a record of a stream, as cells by their titles.
    *
-   * @param place says which record it is
+   * @param place the cells that identify the record, such as its partition and offset
+   * @param name the model's name, if the output has that column
    */
   static Map<String, Object> row(
       Map<String, ?> place, Answer answer, DataSpec model, Optional<String> name) {
@@ -120,7 +121,10 @@ final class PredictionWriter {
     return JSON.writeValueAsBytes(withDiagnostics(row));
   }
 
-  /** Writes cells by their titles, and returns the title of one that CSV has no column for. */
+  /**
+   * Writes a row of cells by their titles. If the CSV header lacks some of them, returns the first
+   * such title.
+   */
   Optional<String> write(Map<String, ?> row) throws IOException {
     if (isJson) {
       out.write(JSON.writeValueAsString(withDiagnostics(row)) + "\n");
@@ -138,7 +142,10 @@ final class PredictionWriter {
     return prediction.warnings().isEmpty() ? null : new WarningCell(prediction.diagnostics());
   }
 
-  /** A text in both formats. JSON adds the diagnostics as a field of their own. */
+  /**
+   * The cell {@code warning}. It is a text in both formats, and JSON also gets the structured
+   * diagnostics in a further field.
+   */
   record WarningCell(List<Diagnostic> diagnostics) {
     @Override
     public String toString() {

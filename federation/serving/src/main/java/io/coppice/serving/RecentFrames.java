@@ -5,10 +5,13 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.zip.CRC32C;
 
-/** Recognises frames that come again, because a playlist is reopened at its older segments. */
+/**
+ * Recognises repeated frames. After a reconnection, an HLS or DASH playlist starts again at
+ * segments that were already seen.
+ */
 final class RecentFrames {
 
-  /** Several minutes, which is longer than a live playlist. */
+  /** Remembers several minutes of frames, which is longer than a live playlist. */
   private static final int MAX = 10_000;
 
   private final SequencedSet<Long> checksums = new LinkedHashSet<>();

@@ -25,12 +25,13 @@ import org.apache.avro.generic.GenericRecord;
 import org.apache.avro.io.DecoderFactory;
 
 /**
- * Decodes the JSON and Avro records of a partner's own topic. A {@link DataFormatException} has a
- * phrase about the record; after a {@link RegistryException}, the record is not at fault.
+ * Decodes the JSON and Avro records of a partner's own topic. The message of a {@link
+ * DataFormatException} completes the sentence "The record ...". A {@link RegistryException} means
+ * that the schema registry is at fault, not the record.
  */
 final class RecordDecoder {
 
-  /** A parsed row needs many times its size in memory. */
+  /** Limits a record's size, because a parsed row needs many times as much memory. */
   private static final int MAX_ROW_BYTES = 2_000_000;
 
   private final Optional<SchemaRegistry> registry;
@@ -39,7 +40,8 @@ final class RecordDecoder {
   private final Map<Integer, String> schemaFaults = new HashMap<>();
 
   /**
-   * @param withoutRegistry turns a phrase into the failure for Avro, if the user named no registry
+   * @param withoutRegistry creates the exception, from a phrase, for an Avro record if the user has
+   *     named no schema registry
    */
   RecordDecoder(OwnTopic topic, Function<String, RuntimeException> withoutRegistry) {
     this.withoutRegistry = withoutRegistry;
@@ -49,7 +51,7 @@ final class RecordDecoder {
             .map(url -> ConfluentSchemaRegistry.withReferences(url, properties));
   }
 
-  /** The fields of a value. Nested ones are called {@code user.age}. */
+  /** The fields of a record's value. Nested ones get dotted names, such as {@code user.age}. */
   Map<String, Object> value(byte[] value) {
     if (value.length > MAX_ROW_BYTES) {
       throw new DataFormatException("is larger than 2 MB");
@@ -59,9 +61,12 @@ final class RecordDecoder {
         : TextRecords.json(value);
   }
 
-  /** The fields of a key. They stay the same if its schema gets another id. */
+  /**
+   * The fields of a record's key. Unlike its bytes, they stay the same if its schema gets another
+   * id.
+   */
   Map<String, Object> key(byte[] key) {
-    // A long or a binary UUID may start with a zero, too.
+    // A long or a binary UUID may start with a zero byte, like the schema registry's framing.
     boolean mayBeBinary = key.length == Long.BYTES || key.length == 2 * Long.BYTES;
     try {
       if (isFramed(key) && (!mayBeBinary || (registry.isPresent() && schemaId(key) > 0))) {
@@ -78,7 +83,10 @@ final class RecordDecoder {
     return Map.of(KEY, AvroRows.text(key));
   }
 
-  /** Whether a value is Avro, or JSON in Connect's envelope. Only such a one lists empty fields. */
+  /**
+   * Whether a value is Avro, or JSON in Kafka Connect's envelope. Only such values list their empty
+   * fields, too.
+   */
   static boolean hasSchema(byte[] value) {
     String start = new String(value, 0, Math.min(value.length, 16), StandardCharsets.ISO_8859_1);
     return isFramed(value)
@@ -103,7 +111,8 @@ final class RecordDecoder {
     try {
       var decoder = DecoderFactory.get().binaryDecoder(bytes, HEADER, bytes.length - HEADER, null);
       Object decoded = schemas.computeIfAbsent(id, this::newReader).read(null, decoder);
-      if (isKey && !decoder.isEnd()) { // otherwise two binary keys could become one
+      if (isKey && !decoder.isEnd()) {
+        // Otherwise two different binary keys could decode to the same one.
         throw new IOException("further bytes follow");
       }
       return isKey && !(decoded instanceof GenericRecord)
@@ -118,7 +127,10 @@ final class RecordDecoder {
     }
   }
 
-  /** Anybody who may write records can register a schema that takes hours to read. */
+  /**
+   * Checks a schema before using it. Anybody who may write records could register one whose records
+   * take hours to read.
+   */
   private GenericDatumReader<Object> newReader(int id) {
     if (!schemaFaults.containsKey(id)) {
       Schema schema = registry.orElseThrow().schemaOf(id);

@@ -15,22 +15,24 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Answers the records of a stream one by one, and warns about what they have in common. */
+/** Predicts the records of a stream one by one, and warns about missing fields and drift. */
 public final class RecordPredictor {
 
   /** Drift is judged on so many recent rows, because older ones would hide a change. */
   private static final int DRIFT_ROWS = 1000;
 
   /**
-   * @param copied the record's fields that the model does not read
-   * @param isBroken whether the record could not be read at all
+   * The result for one record.
+   *
+   * @param copied the record's fields that the model does not read; they are copied to the output
+   * @param isBroken whether the record was unreadable, or had none of the model's columns
    */
   record Answer(Map<String, Object> copied, Prediction prediction, boolean isBroken) {
     static Answer broken(String reason) {
       return new Answer(Map.of(), Prediction.none("broken-record", reason), true);
     }
 
-    /** Whether it has fields, but none that the model reads. */
+    /** Whether the record has fields, but none that the model reads. */
     boolean isForeign() {
       return isBroken && !copied.isEmpty();
     }
@@ -47,7 +49,7 @@ public final class RecordPredictor {
   private boolean hasDrifted;
 
   /**
-   * @param source what messages call the stream
+   * @param source the stream's name in messages
    */
   public RecordPredictor(
       CurrentModel current,
@@ -68,6 +70,8 @@ public final class RecordPredictor {
   }
 
   /**
+   * Predicts one record. A model for time series predicts only once the record completes a window.
+   *
    * @param fields from {@link RowReader#unwrap}
    * @param key as in {@link RowWindows#add}
    * @param position in the stream
@@ -120,7 +124,10 @@ public final class RecordPredictor {
     }
   }
 
-  /** Warns once, and again only after the means were back to normal. */
+  /**
+   * Warns if the means of the recent rows have drifted from the training data. It warns again only
+   * after they were back to normal.
+   */
   void checkDrift() {
     Optional<Diagnostic> warning = drift.warning();
     if (!hasDrifted) {

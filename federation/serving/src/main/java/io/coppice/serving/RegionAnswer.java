@@ -6,10 +6,13 @@ import io.coppice.data.Notation;
 import io.coppice.inference.Prediction;
 import java.util.function.Consumer;
 
-/** The smoothed answer for a region, or for the whole frame. It tells when that changes. */
+/**
+ * The smoothed prediction for a region, or for the whole frame. It reports an event when that
+ * changes.
+ */
 final class RegionAnswer {
 
-  /** A number changes with nearly every frame, so it is shown only this often. */
+  /** A predicted number changes with nearly every frame, so it is reported only this often. */
   private static final long NUMBER_MILLIS = 1000;
 
   private final String name;
@@ -28,10 +31,10 @@ final class RegionAnswer {
   }
 
   /**
-   * Counts a frame.
+   * Adds a frame's prediction.
    *
-   * @param changes gets an event if the answer has changed
-   * @return the smoothed answer: a class, a number, or null for none
+   * @param changes gets an event if the smoothed prediction has changed
+   * @return the smoothed prediction: a class, a number, or null for none
    */
   Object add(long millis, Prediction prediction, Consumer<VideoEvent> changes) {
     Prediction winner = smoothing.add(millis, prediction);
@@ -69,7 +72,7 @@ final class RegionAnswer {
     return prefix + shown;
   }
 
-  /** Tells the next answer even if it is the same. */
+  /** Makes the next prediction an event, even if it is unchanged. */
   void forget() {
     shown = null;
   }

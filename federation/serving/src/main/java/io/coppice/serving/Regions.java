@@ -18,13 +18,13 @@ public final class Regions {
   private static final Pattern FORM =
       Pattern.compile("(?:([^=]+)=)?" + " *(\\d{1,6}) *,".repeat(3) + " *(\\d{1,6}) *");
 
-  /** A smaller share that is cut off is not worth a note. */
+  /** If the model's crop cuts off no more than this share of a picture, the user gets no note. */
   static final double NEGLIGIBLE = 0.02;
 
   private Regions() {}
 
   /**
-   * The regions by name, in the user's order. One without a name is called by its numbers.
+   * The regions by name, in the user's order. One without a name is named after its coordinates.
    *
    * @throws UserError if one is malformed or empty, or two have the same name
    */
@@ -55,7 +55,7 @@ public final class Regions {
     return Integer.parseInt(parts.group(group));
   }
 
-  /** A sentence for each region that the model does not see whole. */
+  /** A note for each region of which the model's crop cuts off a noticeable part. */
   static List<String> notes(Map<String, Box> regions, Model model) {
     List<String> notes = new ArrayList<>();
     regions.forEach(

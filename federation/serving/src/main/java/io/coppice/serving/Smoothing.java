@@ -6,8 +6,8 @@ import java.util.Deque;
 import java.util.Objects;
 
 /**
- * A majority vote over the frames of the last half second. Votes respect thresholds, which the mean
- * of probabilities would not.
+ * Smooths a video's predictions by a majority vote over the frames of the last half second. Votes
+ * respect the user's decision thresholds, which averaging the probabilities would not.
  */
 final class Smoothing {
 
@@ -19,11 +19,12 @@ final class Smoothing {
   private Prediction winner = Prediction.none("no-frame", "no frame yet");
 
   /**
-   * Counts a frame, and returns a prediction with the class to show. A new one needs more than
-   * twice the votes of the old one, so a close race does not flicker.
+   * Adds a frame's vote, and returns a prediction with the class to show. A new class needs more
+   * than twice the votes of the old one, so a close race does not flicker.
    */
   Prediction add(long millis, Prediction frame) {
-    votes.removeIf(vote -> Math.abs(millis - vote.millis) >= WINDOW_MILLIS); // clocks may go back
+    // Compares the absolute difference, because clocks may go back.
+    votes.removeIf(vote -> Math.abs(millis - vote.millis) >= WINDOW_MILLIS);
     votes.add(new Vote(millis, frame));
     if (count(frame) > 2 * count(winner)) {
       winner = frame;
@@ -41,7 +42,10 @@ final class Smoothing {
         .count();
   }
 
-  /** The mean probability of the class to show, or the mean number. There must be an answer. */
+  /**
+   * The mean probability of the class to show, or the mean predicted number. The last result of
+   * {@link #add} must have had a class or a number.
+   */
   double mean() {
     return votes.stream()
         .map(Vote::prediction)

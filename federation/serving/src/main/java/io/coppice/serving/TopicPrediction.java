@@ -44,7 +44,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Answers the records of one topic in another one, exactly once.
+ * Writes a prediction ("answer") for each record of one topic to another topic, exactly once.
  *
  * <p>Answers and the offsets of their records are committed in one transaction, which the consumer
  * group fences (KIP-447). After any failure, new clients resume at the committed offsets. If those
@@ -55,29 +55,45 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private static final Duration POLL = Duration.ofMillis(200);
   private static final Duration CLOSING = Duration.ofSeconds(1);
 
-  /** A consumer does not report that its brokers are gone, so an idle one asks this often. */
+  /**
+   * An idle consumer probes its brokers this often, because it would not otherwise report that they
+   * are gone.
+   */
   private static final Duration PROBE = Duration.ofSeconds(10);
 
-  /** A killed instance holds up its partitions this long. */
+  /**
+   * The timeout of sessions and transactions. After it, other instances take over a killed
+   * instance's partitions.
+   */
   private static final int TAKEOVER_MILLIS = 10_000;
 
-  /** To rebuild its windows, a partition's new owner reads at most so many old records. */
+  /**
+   * To rebuild the windows of a time series, a partition's new owner rereads at most this many old
+   * records.
+   */
   private static final long MAX_REPLAYED = 100_000;
 
-  /** If a topic starts with so many records in another format, an option is wrong. */
+  /**
+   * If a topic starts with this many records that all lack the model's columns, the user has
+   * probably given a wrong option.
+   */
   private static final int SUSPICIOUS = 10;
 
-  /** A larger answer does not repeat the fields of its record. */
+  /** An answer of more bytes than this leaves out the fields that it would copy from its record. */
   private static final int MAX_COPIED_BYTES = 100_000;
 
-  /** If the output topic refuses even answers of this size, no record is to blame. */
+  /**
+   * If the output topic refuses even answers of this size, its limit is wrong, and shortening them
+   * further cannot help.
+   */
   private static final int SMALL_BYTES = 500;
 
-  /** The most bytes that the two lengths of a header take. */
+  /** The most bytes that Kafka needs for the lengths of a header's key and value. */
   private static final int HEADER_OVERHEAD = 10;
 
   /**
-   * @param resumeAt records before this offset are answered, and only refill the windows
+   * @param resumeAt records before this offset already have an answer, and are read only to refill
+   *     the windows of a time series
    */
   private record Partition(RowWindows windows, long resumeAt) {}
 
@@ -100,10 +116,13 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   private boolean hasRead;
   private boolean hasCommits;
 
-  /** An answer that is refused stops all others. This is just below Kafka's default limit. */
+  /**
+   * The size limit for answers, because one that the broker refuses aborts the whole transaction.
+   * It starts just below Kafka's default limit, and shrinks after a refusal.
+   */
   private int maxReplyBytes = 1_000_000;
 
-  /** The largest reply of the last transaction. */
+  /** The size of the largest reply in the last transaction. */
   private int sentBytes;
 
   /** Whether the output topic has refused an answer without a key, as compacted topics do. */
@@ -130,7 +149,8 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
   }
 
   /**
-   * Answers until the signal comes. It outlasts outages of the brokers and the registry.
+   * Predicts until the stop signal comes. It waits out outages of the brokers and the schema
+   * registry.
    *
    * @throws UserError if trying again cannot help
    */
@@ -175,7 +195,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     return false;
   }
 
-  /** Kafka counts missing rights and wrong passwords as an invalid configuration. */
+  /**
+   * Whether retrying cannot help. Kafka reports missing rights and wrong passwords as an invalid
+   * configuration, too.
+   */
   private static boolean isLasting(Throwable failure) {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
         .anyMatch(
@@ -238,7 +261,8 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
                 2 * TAKEOVER_MILLIS,
                 "batch.size",
                 1 << 17));
-    // Instances share their properties, and equal ids would fence each other.
+    // Each instance needs its own transactional id, because equal ids would fence each other.
+    // Instances may share one properties file.
     settings.put(
         "transactional.id", settings.getOrDefault("transactional.id", group) + "-" + instance);
     return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
@@ -255,7 +279,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
-  /** An offset's metadata tell where the oldest row of its windows is. */
+  /**
+   * Resumes each partition. For time series, the committed offset's metadata hold the offset of the
+   * oldest row in any window, and reading restarts there to refill the windows.
+   */
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
     Map<TopicPartition, OffsetAndMetadata> commits = consumer.committed(Set.copyOf(partitions));
@@ -283,7 +310,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         consumer.seek(
             partition,
             Math.min(commit.offset(), Math.max(first, Long.parseLong(commit.metadata()))));
-      } else if (commit == null && skipsOldRecords()) { // a retry must not skip further ones
+      } else if (commit == null && skipsOldRecords()) { // or a retry would skip even more
         consumer.commitSync(Map.of(partition, new OffsetAndMetadata(consumer.position(partition))));
       }
     }
@@ -320,7 +347,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     partitions.forEach(owned::remove);
   }
 
-  /** Returns false if all the records had an answer already. */
+  /**
+   * Predicts a batch, and commits its answers and offsets in one transaction. Returns false if all
+   * the records had an answer already.
+   */
   private boolean answer(
       ConsumerRecords<byte[], byte[]> records, KafkaProducer<byte[], byte[]> producer)
       throws IOException {
@@ -352,7 +382,7 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     sentBytes = replies.stream().mapToInt(Reply::bytes).max().orElse(0);
     producer.beginTransaction();
     for (Reply reply : replies) {
-      var _ = producer.send(reply.record); // the commit reports a failure
+      var _ = producer.send(reply.record); // the commit reports any failure of a send
     }
     producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
     producer.commitTransaction();
@@ -384,13 +414,16 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     } catch (DataFormatException e) {
       return reject(record, e.getMessage());
     } catch (RegistryException | UserError e) {
-      throw e; // the record is not at fault, so it waits
+      throw e; // the record is not at fault, so it must not be marked as broken
     } catch (RuntimeException | StackOverflowError e) {
       return reject(record, "has caused an unexpected " + e.getClass().getSimpleName());
     }
   }
 
-  /** Most models read nothing from the key. The others mark an answer whose column is missing. */
+  /**
+   * The fields of a record's key; empty if it is unreadable. Most models need none of them, and the
+   * others warn about a missing column.
+   */
   private Map<String, Object> keyFields(ConsumerRecord<byte[], byte[]> record) {
     try {
       return record.key() == null ? Map.of() : decoder.key(record.key());
@@ -416,7 +449,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
         : UserError.badInput("The topic %s %s. No record is lost.", input.name(), why);
   }
 
-  /** Shortens an answer until the output topic takes it. */
+  /**
+   * Builds a reply that fits the output topic. If needed, it drops the copied fields, and then
+   * replaces the prediction by an error.
+   */
   private Reply reply(ConsumerRecord<byte[], byte[]> record, Answer answer) throws IOException {
     Reply reply = reply(record, answer, record.key(), record.headers());
     if (reply.bytes > Math.min(MAX_COPIED_BYTES, maxReplyBytes) && !answer.copied().isEmpty()) {
@@ -429,7 +465,10 @@ public final class TopicPrediction implements ConsumerRebalanceListener {
     return reply;
   }
 
-  /** Answers to one partition go to one partition, so they keep their order. */
+  /**
+   * Builds the output record. All answers to one input partition go to the same output partition,
+   * so they keep their order.
+   */
   private Reply reply(
       ConsumerRecord<byte[], byte[]> record, Answer answer, byte[] key, Iterable<Header> headers)
       throws IOException {

@@ -29,7 +29,10 @@ import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.jspecify.annotations.Nullable;
 
-/** Folds the records of a topic into the rows of a table, and knows which keys were erased. */
+/**
+ * Rebuilds a table from the records of a topic, such as a database's change log, and tracks which
+ * keys were deleted.
+ */
 final class TopicRows {
 
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -39,11 +42,11 @@ final class TopicRows {
   private static final String WITH_KEYS =
       "give the records keys, as with Debezium's message.key.columns, and " + NEW_TOPIC;
 
-  /** Debezium writes this for a large value that an update has not changed. */
+  /** Debezium's placeholder for a large value that an update has not changed. */
   private static final String UNAVAILABLE = "__debezium_unavailable_value";
 
   /**
-   * @param json null for a deletion or a broken record
+   * @param json the row; null for a deletion or a broken record
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Entry(int partition, long offset, boolean deletes, byte @Nullable [] json) {
@@ -52,17 +55,23 @@ final class TopicRows {
     }
   }
 
-  /** The columns of the table at a time, in milliseconds since the epoch. */
+  /**
+   * The table's columns as a record listed them, with that record's timestamp in epoch
+   * milliseconds.
+   */
   private record Header(long millis, Set<String> columns) {}
 
-  /** The keys that have the same fields. */
+  /** Statistics on all keys that have the same field names. */
   private static final class KeyKind {
-    /** Where the first of them is, for messages. */
+    /** The position of the first record with such a key, for messages. */
     final String place;
 
     int rows;
 
-    /** Whether one of them has updated or deleted a row that may have another kind of key. */
+    /**
+     * Whether such a key has updated or deleted a row that may be stored under a key with other
+     * fields.
+     */
     boolean mayChangeOtherRows;
 
     KeyKind(String place) {
@@ -80,19 +89,28 @@ final class TopicRows {
 
   private final List<Entry> events = new ArrayList<>();
 
-  /** By the titles of the keys' fields, oldest first. They change with a table's primary key. */
+  /**
+   * The kinds of keys by their field names, oldest first. A new kind appears when the table's
+   * primary key changes.
+   */
   private final Map<Set<String>, KeyKind> keyKinds = new LinkedHashMap<>();
 
-  /** By partition, the last record that lists all columns. */
+  /** By partition, the columns of the last record that listed all of them. */
   private final Map<Integer, Header> headers = new HashMap<>();
 
-  /** The columns that any such record has listed. */
+  /** Every column that any record with a full list of columns has had. */
   private final Set<String> listedColumns = new TreeSet<>();
 
-  /** The table's own columns that have marked a row as deleted. They could be meant as data. */
+  /**
+   * The table's own columns whose values have marked a row as deleted. The user is warned, because
+   * they could be ordinary data.
+   */
   private final Set<String> markers = new TreeSet<>();
 
-  /** Reading continues after a refusal, because a later truncation may end its cause. */
+  /**
+   * The first reason to refuse the topic. Reading continues, because a later truncation of the
+   * table may remove its cause.
+   */
   private Optional<UserError> refusal = Optional.empty();
 
   private Optional<String> firstFault = Optional.empty();
@@ -172,7 +190,8 @@ final class TopicRows {
   }
 
   /**
-   * Whether a key holds the values of a row's key, as after a primary key has grown or was renamed.
+   * Whether a key contains the values of an existing row's key, as after the primary key has got a
+   * further column, or was renamed.
    */
   private boolean containsKeyOfRow(Map<String, Object> key) {
     Map<String, String> cells = texts(key);
@@ -189,7 +208,10 @@ final class TopicRows {
     return false;
   }
 
-  /** Refuses several kinds of keys. A key that was written and deleted again does not count. */
+  /**
+   * Refuses a topic with several kinds of keys, because a deletion could then miss its row. A key
+   * that was written and deleted again does not count.
+   */
   private Optional<UserError> mixedKeys() {
     List<Set<String>> inUse =
         keyKinds.entrySet().stream()
@@ -211,7 +233,10 @@ final class TopicRows {
             NEW_TOPIC));
   }
 
-  /** Connect's StringConverter hides a key's fields in a text such as {@code Struct{id=7}}. */
+  /**
+   * The names of a key's fields. Kafka Connect's StringConverter hides them in a text such as
+   * {@code Struct{id=7}}.
+   */
   private static Set<String> titles(Map<String, Object> key) {
     if (key.get(ChangeLog.KEY) instanceof String text && text.startsWith("Struct{")) {
       return STRUCT_FIELD
@@ -239,7 +264,10 @@ final class TopicRows {
     withoutKey = 0;
   }
 
-  /** An unreadable key may hide a correction or an erasure. */
+  /**
+   * Decodes a record's key. An unreadable one refuses the topic, because its record may correct or
+   * delete a row.
+   */
   private Map<String, Object> keyOf(ConsumerRecord<byte[], byte[]> record) {
     try {
       return record.key() == null || record.key().length == 0
@@ -267,7 +295,8 @@ final class TopicRows {
       ConsumerRecord<byte[], byte[]> record, Map<String, Object> fields, Map<String, Object> key) {
     Map<String, Object> row = ChangeLog.row(fields, key, _ -> false);
     row.keySet().removeIf(title -> ChangeLog.isMetadata(title) && !key.containsKey(title));
-    // Other producers omit empty fields, so a missing one would say nothing.
+    // Only change events and records with a schema list all columns. Other producers omit empty
+    // fields, so a missing field does not mean a dropped column.
     boolean listsColumns = ChangeLog.isEvent(fields) || RecordDecoder.hasSchema(record.value());
     if (listsColumns && (mode == Rows.all || !key.isEmpty())) {
       Set<String> columns =
@@ -287,7 +316,10 @@ final class TopicRows {
     return row;
   }
 
-  /** The source's column behind a title. Its nested fields come and go with its value. */
+  /**
+   * The top-level column of a title such as {@code user.age}. Nested fields come and go with the
+   * column's value, so they cannot show that it was dropped.
+   */
   private static String column(String title) {
     int dot = title.indexOf('.');
     return dot < 0 ? title : title.substring(0, dot);
@@ -349,7 +381,7 @@ final class TopicRows {
   /**
    * The rows as JSON, in the order of their partitions and offsets.
    *
-   * @throws UserError if the records are no table
+   * @throws UserError if the records do not form a table
    */
   List<byte[]> table() {
     Failures.throwIf(refusal.or(this::mixedKeys), error -> error);
@@ -372,7 +404,7 @@ final class TopicRows {
     return rows;
   }
 
-  /** When the newest usable record was written; now, if no record tells that. */
+  /** When the newest usable record was written; the current time if no record has a timestamp. */
   Instant newest() {
     long now = System.currentTimeMillis();
     return Instant.ofEpochMilli(newestMillis > 0 ? Math.min(newestMillis, now) : now);
@@ -411,7 +443,7 @@ final class TopicRows {
     return warnings.list();
   }
 
-  /** Whether the records so far may have erased a row of an earlier snapshot. */
+  /** Whether the records read so far may have deleted this row of an earlier snapshot. */
   boolean mayHaveErased(Map<String, Object> row) {
     boolean isDeleted = false;
     for (Set<String> titles :

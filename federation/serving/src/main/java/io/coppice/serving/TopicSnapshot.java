@@ -45,9 +45,12 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
 
   /** What the keys of a topic mean. A wrong guess would train on outdated rows, or lose rows. */
   public enum Rows {
-    /** A key is a row, and its last record counts. */
+    /** Each key identifies a row, and its last record counts. */
     latest,
-    /** Each record is a row, such as a reading of the machine in its key. */
+    /**
+     * Each record is a row. Its key only names a source, such as the machine that a reading comes
+     * from.
+     */
     all
   }
 
@@ -60,7 +63,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
     try {
       partitions = topic.describe().partitions();
     } catch (UserError failure) {
-      // The file stays, because the name may be a typo.
+      // The previous snapshot is not deleted, because the topic's name may just be mistyped.
       boolean isGone = Failures.root(failure) instanceof UnknownTopicOrPartitionException;
       return new Outcome(Optional.of(failure), isGone);
     }
@@ -145,7 +148,10 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
         .sum();
   }
 
-  /** Names only transactions that outlast the reading, because a busy writer always has one. */
+  /**
+   * Warns about open transactions that hide records. It counts only those that outlast the reading,
+   * because a busy writer always has one open.
+   */
   private void checkTransactions(
       Map<TopicPartition, ListOffsetsResultInfo> writtenBefore,
       Map<TopicPartition, Long> stableNow,
@@ -204,7 +210,7 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
     }
   }
 
-  /** Whether the previous snapshot has such a row. */
+  /** Whether any row of the previous snapshot matches. */
   private boolean hasRow(Predicate<Map<String, Object>> isWanted) {
     try (Stream<String> lines = Files.lines(file, ISO_8859_1)) {
       return lines
@@ -212,11 +218,14 @@ public record TopicSnapshot(OwnTopic topic, Rows rows, Path file) implements Exp
           .map(line -> TextRecords.json(line.getBytes(ISO_8859_1)))
           .anyMatch(isWanted);
     } catch (IOException | DataFormatException _) {
-      return false; // nobody could train on it
+      return false; // nobody could train on an unreadable snapshot
     }
   }
 
-  /** A later process would train on the previous snapshot, although it may hold erased rows. */
+  /**
+   * Deletes the previous snapshot. Otherwise a later process would train on it, although it may
+   * hold erased rows.
+   */
   private void discard(Consumer<Diagnostic> say) {
     try {
       WholeFile.delete(file);

@@ -6,8 +6,8 @@ import java.util.Map;
 /**
  * Something that has changed in a video.
  *
- * @param text for people
- * @param fields for a topic
+ * @param text the line for the terminal
+ * @param fields the JSON fields for a topic
  */
 record VideoEvent(String text, Map<String, Object> fields) {
 

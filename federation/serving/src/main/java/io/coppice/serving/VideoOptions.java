@@ -9,9 +9,9 @@ import java.util.Optional;
 /**
  * What to do with a video's frames.
  *
- * @param regions by name; each gets its own answer
- * @param followsObjects whether to find what moves. Without that and regions, the whole frame gets
- *     one answer
+ * @param regions by name; each gets its own prediction
+ * @param followsObjects whether to detect and track moving objects. Without that and regions, the
+ *     whole frame gets one prediction
  * @param excluded areas in which nothing counts as an object
  * @param crops the folder for crops of the objects
  * @param annotated the file for the video with boxes and names
@@ -23,7 +23,9 @@ public record VideoOptions(
     Optional<Path> crops,
     Optional<Path> annotated) {
 
-  /** Whether ffmpeg may scale the frames down for the model. */
+  /**
+   * Whether only the model reads the frames, so that ffmpeg may scale them down to its input size.
+   */
   boolean needsOnlyInput() {
     return regions.isEmpty() && !followsObjects && annotated.isEmpty();
   }

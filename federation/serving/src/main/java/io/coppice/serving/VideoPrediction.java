@@ -36,24 +36,33 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 
-/** Answers the frames of a video while they arrive, and says when the answer changes. */
+/** Predicts the frames of a video as they arrive, and reports when the prediction changes. */
 public final class VideoPrediction implements AutoCloseable {
-  /** Opening a stream takes up to 5 s, and the next key frame may take as long. */
+  /**
+   * The default time without a frame after which a live source counts as broken. Opening a stream
+   * takes up to 5 s, and the next key frame may take as long.
+   */
   public static final Duration SILENCE = Duration.ofSeconds(15);
 
   /**
-   * Java's serial collector grows the heap rather than collect old garbage, and a camera never
-   * ends.
+   * The interval of explicit garbage collections. The serial collector would rather grow the heap
+   * than collect old garbage, and a camera's stream never ends.
    */
   private static final Duration COLLECTION = Duration.ofSeconds(30);
 
   /** A warning that still applies is repeated after this time. */
   private static final Duration REMINDER = Duration.ofHours(1);
 
-  /** Retrying would not help, and cameras lock an account after a few wrong passwords. */
+  /**
+   * Errors that end the command if they come before the first frame. Retrying would not help, and
+   * cameras lock an account after a few wrong passwords.
+   */
   private static final Pattern REFUSED = Pattern.compile("401 Unauthorized|Protocol not found");
 
-  /** Access may come back, but frequent attempts would keep the account locked. */
+  /**
+   * Errors after which retries are rare. Access may come back, but frequent attempts would keep the
+   * account locked.
+   */
   private static final Pattern DENIED = Pattern.compile("401 Unauthorized|403 Forbidden");
 
   private static final Duration DENIED_PAUSE = Duration.ofMinutes(5);
@@ -89,7 +98,10 @@ public final class VideoPrediction implements AutoCloseable {
   private final Map<Diagnostic, Instant> told = new HashMap<>();
   private final RecentFrames recent = new RecentFrames();
 
-  /** What the last frames took. The first ones wait for the compiler. */
+  /**
+   * A ring buffer of the newest frames' processing times. The first frames are too slow to count,
+   * because of the JIT compiler.
+   */
   private final double[] nanos = new double[100];
 
   private PredictionWriter answers;
@@ -105,12 +117,12 @@ public final class VideoPrediction implements AutoCloseable {
   /** The size of the first frame. Regions refer to it, so later frames are scaled to it. */
   private Optional<Box> picture = Optional.empty();
 
-  /** Why there is no signal, as far as the user was told. */
+  /** The reasons for the current loss of signal that the user has been told. */
   private final Set<String> outage = new HashSet<>();
 
   /**
-   * @param current empty only to follow objects without names
-   * @param changes gets a line whenever an answer changes, or an object appears or leaves
+   * @param current the model; it may be empty if objects are only tracked, and not classified
+   * @param changes gets a line whenever a prediction changes, or an object appears or leaves
    * @param err gets warnings and the summary
    * @throws UserError if the model does not take images, or the crops' folder cannot be used
    */
@@ -167,11 +179,11 @@ public final class VideoPrediction implements AutoCloseable {
   }
 
   /**
-   * Predicts until a file ends or the user stops. A live source is opened again and again.
+   * Predicts until a file ends or the user stops. A live source is reopened whenever it breaks off.
    *
-   * @param rows gets the answer to every frame at once, as CSV or JSON lines
+   * @param rows gets each frame's prediction without delay, as CSV or JSON lines
    * @param topic gets each event as a line of JSON
-   * @param silence after which a live source counts as broken
+   * @param silence the time without a frame after which a live source counts as broken
    * @throws UserError if ffmpeg is missing, a file has no frame, or a stream refuses the password
    *     at the start
    */
@@ -188,7 +200,7 @@ public final class VideoPrediction implements AutoCloseable {
         objects.get().end(this::show);
       }
       if (source.isLive() || problem.isPresent()) {
-        Thread.sleep(PAUSE); // Ctrl-C may reach ffmpeg before us
+        Thread.sleep(PAUSE); // Ctrl-C may end ffmpeg first, which is no outage
       }
       if (!isStopped.getAsBoolean()) {
         ended(problem);
@@ -214,7 +226,10 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  /** Opens the source once, and returns what went wrong. */
+  /**
+   * Opens the source once, and predicts its frames until it ends. Returns what went wrong, if
+   * anything.
+   */
   private Optional<String> watch(Writer rows, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     String scaling =
@@ -250,7 +265,10 @@ public final class VideoPrediction implements AutoCloseable {
     }
   }
 
-  /** Counts a frame and takes its time. Returns false if it must be skipped. */
+  /**
+   * Counts a frame, and advances the clocks to it. Returns false if the frame must be skipped to
+   * keep up.
+   */
   private boolean advance(LiveClock clock, long stamp, long idleSinceNanos) {
     frames++;
     if (!source.isLive()) {
@@ -373,7 +391,7 @@ public final class VideoPrediction implements AutoCloseable {
     return new PredictionWriter(rows, isJson, titles, trained().orElseThrow().data());
   }
 
-  /** For an object, or for a region among objects. */
+  /** An output row with {@code --objects}, for a tracked object or for a region. */
   private List<Object> row(
       Integer track,
       String region,
@@ -395,7 +413,7 @@ public final class VideoPrediction implements AutoCloseable {
     return cells.subList(0, cells.size() - (options.regions().isEmpty() ? 1 : 0));
   }
 
-  /** The first cells of each row, and then others. */
+  /** The cells that begin every row (frame, time and perhaps model), followed by the given ones. */
   private List<Object> cells(Object... others) {
     List<Object> cells = new ArrayList<>(List.of(frames, when()));
     liveModel().ifPresent(cells::add);
@@ -403,7 +421,10 @@ public final class VideoPrediction implements AutoCloseable {
     return cells;
   }
 
-  /** Only the model of a live source can change. */
+  /**
+   * The model's name for the output. Only a live source has this column, because only its model can
+   * be reloaded.
+   */
   private Optional<String> liveModel() {
     return source.isLive() ? current.map(CurrentModel::name) : Optional.empty();
   }

@@ -14,24 +14,28 @@ import java.util.regex.Pattern;
  *
  * @param name for messages. Never an address, since any part of one may be a password
  * @param isLive whether frames keep coming even if nobody takes them
- * @param options what ffmpeg needs to know before it opens the input
- * @param input as ffmpeg spells it
+ * @param options ffmpeg's options before {@code -i}
+ * @param input the value of ffmpeg's {@code -i}
  */
 public record VideoSource(String name, boolean isLive, List<String> options, String input) {
   private static final String CAMERA = "camera:";
   private static final String ADDRESS = "(?s)\\w{3,}:/.*";
   private static final String DEVICE = "/dev/(video|v4l/).*";
 
-  /** Unlike a user's name or a piece of a password, a host usually has a dot. */
+  /**
+   * Matches the host in an address. Unlike a user's name or a piece of a password, a host usually
+   * has a dot.
+   */
   private static final String HOST = "(?:[\\w-]+(?:\\.[\\w-]+)+|localhost|\\[[\\w:]+])(?::\\d+)?/";
 
   /**
-   * A password ends at the first @ before a host, or else at the last @. A path may have one, too.
+   * Finds the password in an address. It ends at the first @ before a host, or else at the last @,
+   * because both password and path may contain an @.
    */
   private static final Pattern PASSWORD =
       Pattern.compile("(?s)\\w+://(?!" + HOST + ")[^:/]*:(.*?(?=@" + HOST + ")|.*(?=@))");
 
-  /** Whether something that was given as other data looks like a video. */
+  /** Whether an argument looks like a video source, although it was given to another option. */
   public static boolean isMeant(String given) {
     return given.matches(
         "(?i)(rtsps?:|" + CAMERA + ").*|" + DEVICE + "|.*\\.(mp4|mov|mkv|avi|webm)");
@@ -57,7 +61,7 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
       return new VideoSource("standard input", false, List.of(), "pipe:0");
     }
     File file = new File(given);
-    // ffmpeg would render a text as a film.
+    // ffmpeg would accept a text file, and render it as a video.
     if (!file.exists() || file.isDirectory() || given.endsWith(".txt")) {
       throw UserError.badInput(
           "--video: %s is not a video file, a camera such as camera:0, or an rtsp:// address.",
@@ -82,7 +86,10 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
     return isLive && input.matches("(?is).*\\.(m3u8|mpd)\\b.*");
   }
 
-  /** How long frames may wait. A device buffers only a few, and drops the others without a word. */
+  /**
+   * How far processing may fall behind before frames are skipped. A local camera gets less, because
+   * it buffers only a few frames, and silently drops the rest.
+   */
   long maxBacklogMillis() {
     return input.matches(ADDRESS) ? 3000 : 500;
   }

@@ -17,17 +17,20 @@ final class VideoWriter implements AutoCloseable {
 
   private static final int LIVE_RATE = 25;
 
-  /** A longer gap, as while a camera is gone, is shortened to this. */
+  /** A longer gap between frames, as while a camera is disconnected, is shortened to this. */
   private static final long MAX_GAP_MILLIS = 2000;
 
-  /** The exit code of an ffmpeg that has got Ctrl-C, too, and has ended its file. */
+  /** ffmpeg's exit code if it has also received Ctrl-C, and has finished its file properly. */
   private static final int INTERRUPTED = 255;
 
   private final Path file;
   private final Path part;
   private final boolean isLive;
 
-  /** A copy of the first frame. It waits for the second one, whose time gives the rate. */
+  /**
+   * A copy of the first frame. It is held back until the second one, because their distance in time
+   * gives the frame rate.
+   */
   private Frame first;
 
   private Process process;
@@ -38,7 +41,8 @@ final class VideoWriter implements AutoCloseable {
 
   VideoWriter(Path file, boolean isLive) {
     this.file = file;
-    this.part = file.resolveSibling(".part." + file.getFileName()); // the ending gives the format
+    // Keeps the extension, from which ffmpeg takes the format.
+    this.part = file.resolveSibling(".part." + file.getFileName());
     this.isLive = isLive;
   }
 
@@ -54,7 +58,8 @@ final class VideoWriter implements AutoCloseable {
     }
 
     if (process == null) {
-      // Times have whole milliseconds, which cannot tell 59 frames per second from 60.
+      // High rates are rounded to a multiple of 5, because whole milliseconds cannot distinguish 59
+      // frames per second from 60.
       rate =
           isLive
               ? rate
@@ -107,7 +112,7 @@ final class VideoWriter implements AutoCloseable {
       try {
         process.getOutputStream().close();
       } catch (IOException e) {
-        // Its exit code tells why.
+        // checkEnd reports the failure from ffmpeg's exit code.
       }
       checkEnd();
       WholeFile.move(part, file);
