@@ -138,7 +138,7 @@ public interface Algorithm {
    *
    * @param checkPeople is called with the number of people in the training data, and may throw to
    *     refuse the run. Only private runs without differential privacy call it
-   * @throws DataFormatException if the data do not fit the run
+   * @throws io.coppice.common.user.DataFormatException if the data do not fit the run
    * @throws RefusedException if the run's sums could expose single samples
    */
   default AgentData prepare(TrainingPlan run, AgentData data, IntConsumer checkPeople) {

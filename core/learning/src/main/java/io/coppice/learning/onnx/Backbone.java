@@ -50,7 +50,8 @@ public final class Backbone {
   /**
    * Reads an ONNX file.
    *
-   * @throws DataFormatException if it cannot be read, or Coppice has no layers for it
+   * @throws io.coppice.common.user.DataFormatException if it cannot be read, or Coppice has no
+   *     layers for it
    */
   public static Backbone read(Path file) {
     return OnnxNetwork.reading(file, Backbone::new);
