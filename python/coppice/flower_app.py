@@ -6,6 +6,7 @@ import math
 import re
 import secrets
 import sys
+import time
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
     import torch
 
 ClientApp = Callable[[Any, Any], Any]
+
+SERVER_NODE = 1  # the id of Flower's SuperLink
 
 
 def is_app(client: Any) -> bool:
@@ -132,8 +135,13 @@ class AppTrainer(ClientTrainer):
         content = flower.RecordDict({
             keys[0]: flower.ArrayRecord(OrderedDict((name, flower.Array(array)) for name, array in named.items())),
             keys[1]: flower.ConfigRecord({**self.configs["run_config"], **config, "server-round": self.round})})
+        # Without metadata, a Message asks for the identity of a task, which only Flower's own runtime sets.
+        metadata = flower.Metadata(
+            run_id=self.context.run_id, message_id="", src_node_id=SERVER_NODE, dst_node_id=self.node,
+            reply_to_message_id="", group_id=str(self.round), created_at=time.time(), ttl=flower.DEFAULT_TTL,
+            message_type=kind)
         try:
-            reply = self.app(flower.Message(content, dst_node_id=self.node, message_type=kind), self.context)
+            reply = self.app(flower.Message(content=content, metadata=metadata), self.context)
         except MissingError as e:
             raise Refused(e.args[0], "DATA") from None
         if not isinstance(reply, flower.Message):

@@ -1,14 +1,14 @@
-"""Apps with @app.train(). The tests use Flower itself if it is installed."""
+"""Apps of the real Flower, in the version that python/install names."""
 
-import importlib.util
-import sys
 from pathlib import Path
 from typing import Any
 
-import little_flower
 import numpy as np
 import pytest
 import torch
+from flwr.app import Array, ArrayRecord, ConfigRecord, Message, MetricRecord, RecordDict
+from flwr.client import NumPyClient
+from flwr.clientapp import ClientApp
 
 import coppice
 from coppice.flower_app import AppTrainer
@@ -27,12 +27,6 @@ def network() -> torch.nn.Module:
 @pytest.fixture
 def app(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Changes its weights by what it was told, and by the number of its rounds."""
-    if not importlib.util.find_spec("flwr"):
-        for name in ("flwr", "flwr.app", "flwr.clientapp"):
-            monkeypatch.setitem(sys.modules, name, little_flower)
-    from flwr.app import Array, ArrayRecord, ConfigRecord, Message, MetricRecord, RecordDict
-    from flwr.clientapp import ClientApp
-
     (tmp_path / "pyproject.toml").write_text("[tool.flwr.app.config]\nlocal.epochs = 7\nbatch-size = 8\n")
     monkeypatch.chdir(tmp_path)
     app = ClientApp()
@@ -72,6 +66,20 @@ def test_app_gets_its_settings_and_a_state_for_each_run(app: Any, model: Any) ->
     assert model is None or model[0].bias.tolist() == [4, 1]
     other = trainer.fork()
     assert "1.weight" in (other.arrange(TENSORS[:2]) or other.rehearse())
+
+
+def test_app_with_a_client_fn_trains_and_tests() -> None:
+    class Adding(NumPyClient):
+        def fit(self, parameters: Any, config: Any) -> Any:
+            return [array + 2 for array in parameters], 60, {}
+
+        def evaluate(self, parameters: Any, config: Any) -> Any:
+            return 0.5, 9, {"accuracy": 0.75}
+
+    trainer = AppTrainer(ClientApp(client_fn=lambda context: Adding().to_client()), None, {}, {})
+    assert not (trainer.arrange(TENSORS) or trainer.rehearse())
+    assert list(trainer.train(ROUND).delta) == [2] * 14
+    assert str(trainer.test(ROUND.parameters)) == "accuracy 0.7500, loss 0.5000"
 
 
 def test_what_an_app_lacks_is_said(app: Any) -> None:
