@@ -2,6 +2,9 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.FILE;
 
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.ActivationFunction;
@@ -11,9 +14,14 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.pruning.Growth;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /** Inspects the user's ONNX file while a run is still being planned. */
 final class NetworkFile {
@@ -89,6 +97,42 @@ final class NetworkFile {
       }
     }
     return Math.abs(factor) < 0.1;
+  }
+
+  /** Says whether the zeros in the user's initial weights count as pruned; empty without any. */
+  static Optional<Diagnostic> aboutZeros(RunDraft draft, TrainingRun run) {
+    Optional<Path> file = draft.given().get(FILE);
+    if (file.isEmpty() || run.getModel() == null) {
+      return Optional.empty();
+    }
+    double density = ImportedNetwork.density(run);
+    if (density < 1) {
+      return Optional.of(
+          Diagnostic.info(
+              "%s counts as pruned, so the run starts at density %s. Its zeros stay zero, unless the pruning policy regrows them. If they are to learn, replace them by 1e-12.",
+              file.get().getFileName(), Figures.decimals(density, 4)));
+    }
+    float[] parameters = Pretrained.parameters(draft).orElseThrow();
+    List<String> withZeros = new ArrayList<>();
+    long zeros = 0;
+    for (ParameterTensor weight : ImportedNetwork.layout(run.getModel()).prunable()) {
+      long found =
+          IntStream.range(weight.offset(), weight.end())
+              .filter(i -> parameters[i] == Growth.ACTIVE_ZERO)
+              .count();
+      zeros += found;
+      if (found > 0) {
+        withZeros.add(weight.name());
+      }
+    }
+    return zeros == 0
+        ? Optional.empty()
+        : Optional.of(
+            Diagnostic.info(
+                "%s has %s, in %s. They learn like all other weights, because most of its layers are not pruned.",
+                file.get().getFileName(),
+                Figures.count(zeros, "zero weight"),
+                Figures.list(withZeros, 3)));
   }
 
   static void checkFits(Shape found, int classes, boolean isNumbered, Path file) {

@@ -59,6 +59,7 @@ public final class RunPlanner {
     TrainingRun run = new DefinitionBuilder(draft).build();
     SizeLimitDefaults.check(draft, run);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
+    NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
     PruningDefaults.sparserAlready(draft, run).ifPresent(draft::tell);

@@ -7,6 +7,7 @@ import static io.coppice.engine.nn.Loss.SOFTMAX_CROSS_ENTROPY;
 import io.coppice.common.model.Mask;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;
@@ -40,7 +41,7 @@ public final class ModelFile {
   private static ModelDefinition read(Path file) {
     if (WeightsFile.isOne(file)) {
       WeightsFile weights = WeightsFile.read(file);
-      ModelDefinition model = ImportedNetwork.toLog(weights.layout(), weights.parameters());
+      ModelDefinition model = ImportedNetwork.toLog(weights.layout(), parameters(weights));
       model.setFrozen(
           weights.frozen().entrySet().stream()
               .map(digest -> new FrozenTensor(digest.getKey(), digest.getValue()))
@@ -62,6 +63,9 @@ public final class ModelFile {
   public static float[] parameters(OnnxNetwork network) {
     LayerStack stack = network.stack();
     float[] parameters = network.parameters();
+    if (!network.metadata().containsKey(OnnxFile.RUN)) { // our own zeros always mean "pruned"
+      parameters = InitialZeros.read(stack.layout(), parameters);
+    }
     CompactModel.useful(stack, Mask.ofNonZero(stack.layout(), parameters), parameters);
     return parameters;
   }
@@ -69,8 +73,12 @@ public final class ModelFile {
   /** The initial weights in a file, in layout order. */
   public static float[] parameters(Path file) {
     return WeightsFile.isOne(file)
-        ? WeightsFile.read(file).parameters()
+        ? parameters(WeightsFile.read(file))
         : parameters(OnnxNetwork.read(file));
+  }
+
+  private static float[] parameters(WeightsFile weights) {
+    return InitialZeros.read(weights.layout(), weights.parameters());
   }
 
   /** Restricts a setting to the value that the model file implies, if the run has such a file. */
