@@ -2,7 +2,7 @@ package io.coppice.agent;
 
 import io.coppice.common.user.UserError;
 import io.coppice.engine.Cores;
-import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /** The option that caps the cores with which an agent trains and evaluates. */
@@ -26,8 +26,8 @@ public final class ThreadsOption {
     Cores.limit(threads);
   }
 
-  /** The arguments that give another process the same option. */
-  public List<String> arguments() {
-    return threads == null ? List.of() : List.of("--threads=" + threads);
+  /** The number of threads; empty if the option was not given. */
+  public Optional<Integer> given() {
+    return Optional.ofNullable(threads);
   }
 }

@@ -8,6 +8,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.data.SnapshotOptions;
 import io.coppice.console.join.BootService;
+import io.coppice.engine.Cores;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.TerminalApprover;
@@ -97,8 +98,7 @@ final class JoinCommand extends Subcommand {
         new PartnerHome(
             invitation.partner(),
             Optional.ofNullable(directory).orElse(workingDirectory.resolve(invitation.partner())));
-    BootService service =
-        new BootService(home, System.getProperty("os.name").startsWith("Mac"), threads.arguments());
+    BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
     if (withdraws) {
       home.withdraw();
       out.printf(
@@ -128,10 +128,12 @@ final class JoinCommand extends Subcommand {
     if (shared != null) {
       share(new ModelStore(home), approver);
     }
+    threads.given().ifPresent(home::rememberThreads);
     if (home.isInUse()) {
       answerForService(home, partner);
       return;
     }
+    home.threads().ifPresent(Cores::limit);
     LogFile.open(home.file("coppice.log"));
     topic.ofPartner(home, data).ifPresent(partner::data);
     if (installsService) {
@@ -232,6 +234,7 @@ final class JoinCommand extends Subcommand {
       throw UserError.failed(running + ": stop it first, with Ctrl-C or --remove-service.");
     }
     out.println(running + ".");
+    threads.given().ifPresent(_ -> out.println("--threads applies from its next start."));
     home.lines(PartnerHome.NEWS).forEach(out::println);
     if (!partner.answerQuestions()) {
       out.println("No question is open.");

@@ -105,6 +105,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   private static final String MAX_EPSILON = "max-epsilon";
 
+  private static final String THREADS = "threads";
+
   private static final String HEAD =
       """
       # How this partner reaches the log. All commands that read it take this file:
@@ -268,6 +270,17 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   public void remember(Path data) {
     write(DATA, data.toAbsolutePath().normalize() + "\n");
+  }
+
+  /** The most threads that the owner has allowed for training; empty if there is no limit. */
+  public Optional<Integer> threads() {
+    return UserError.reading(() -> readJson(THREADS, Integer.class, "training uses all cores"))
+        .filter(threads -> threads > 0);
+  }
+
+  public void rememberThreads(int threads) {
+    subdirectory(""); // creates the partner's directory if this is the first start
+    writeJson(THREADS, threads);
   }
 
   /** Forgets the data's path, because the owner's own code reads the data from now on. */

@@ -11,10 +11,8 @@ import java.util.stream.Stream;
 /**
  * Starts a partner's {@code coppice join} at boot, as the user who installs it: with systemd on
  * Linux, and with launchd on macOS.
- *
- * @param options further arguments of the command, which the partner's directory does not remember
  */
-public record BootService(PartnerHome home, boolean isMac, List<String> options) {
+public record BootService(PartnerHome home, boolean isMac) {
 
   private static final String UNIT =
       """
@@ -66,7 +64,7 @@ public record BootService(PartnerHome home, boolean isMac, List<String> options)
   /** The service's file. Data and proxy are in the partner's directory, so it has no password. */
   String text() {
     String user = System.getProperty("user.name");
-    Stream<String> command =
+    Stream<String> words =
         Stream.of(
             "/usr/bin/env",
             "JAVA_HOME=" + System.getProperty("java.home"),
@@ -76,7 +74,6 @@ public record BootService(PartnerHome home, boolean isMac, List<String> options)
             "join",
             directory() + "/" + PartnerHome.INVITATION,
             "--dir=" + directory());
-    Stream<String> words = Stream.concat(command, options.stream());
     return isMac
         ? PLIST.formatted(
             xml(name()),

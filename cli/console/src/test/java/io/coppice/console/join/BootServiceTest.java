@@ -8,7 +8,6 @@ import io.coppice.testing.Tools;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Tag;
@@ -23,7 +22,7 @@ class BootServiceTest {
 
   @Test
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
-    String unit = new BootService(home, false, List.of()).text();
+    String unit = new BootService(home, false).text();
     assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
     Tools.need(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd-analyze");
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
@@ -38,7 +37,7 @@ class BootServiceTest {
 
   @Test
   void aParserFindsTheCommandInThePropertyList() throws Exception {
-    byte[] list = new BootService(home, true, List.of("--threads=2")).text().getBytes(UTF_8);
+    byte[] list = new BootService(home, true).text().getBytes(UTF_8);
     var words =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()
@@ -47,6 +46,6 @@ class BootServiceTest {
             .item(0)
             .getChildNodes();
     assertThat(IntStream.range(0, words.getLength()).mapToObj(i -> words.item(i).getTextContent()))
-        .endsWith("join", ODD + "/invitation", "--dir=" + ODD, "--threads=2");
+        .endsWith("join", ODD + "/invitation", "--dir=" + ODD);
   }
 }
