@@ -114,6 +114,16 @@ public final class ClusterOptions extends BrokerOptions {
     return EventLog.of(cluster);
   }
 
+  /**
+   * Whether a log's broker on this machine has ended or moved. Kafka's clients would wait for it in
+   * vain, because {@code coppice host} gives its broker another port at each start.
+   */
+  public boolean hasLost(EventLog log) {
+    String broker = log.cluster().bootstrapServers();
+    return broker.matches("127\\.0\\.0\\.1:\\d+")
+        && (!broker.equals(brokers()) || !listens(broker));
+  }
+
   private Set<String> topicNames() throws InterruptedException {
     Set<String> names = ask(admin -> admin.listTopics().names().get());
     checkClientProperties();

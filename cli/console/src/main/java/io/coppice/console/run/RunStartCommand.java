@@ -100,7 +100,7 @@ final class RunStartCommand extends Subcommand {
     return String.valueOf(console.readLine()).strip().matches("(?i)y(es)?");
   }
 
-  private void show(EventLog log, TrainingPlan run) throws InterruptedException {
+  private void show(EventLog log, TrainingPlan run) throws Exception {
     try (StopSignal stop = new StopSignal()) {
       if (RunView.of(log, run).finished().isPresent()) {
         out.printf(
@@ -109,7 +109,7 @@ final class RunStartCommand extends Subcommand {
       } else if (watch) {
         out.printWarnings(); // the run may take hours
         out.println();
-        RunWatchCommand.watch(log, run, stop, cluster.given(), /* showsSize= */ true, out);
+        RunWatchCommand.watch(log, run, stop, cluster, /* showsSize= */ true, out);
       } else {
         out.printf(
             "%nTo watch it:%n  %s run watch %s%s%n", Shell.coppice(), run.id(), cluster.given());

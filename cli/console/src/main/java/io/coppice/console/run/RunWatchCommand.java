@@ -17,6 +17,7 @@ import io.coppice.run.view.TrainedModels;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import java.io.PrintWriter;
+import java.io.Writer;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -35,53 +36,73 @@ final class RunWatchCommand extends Subcommand {
     try (StopSignal stop = new StopSignal()) {
       EventLog log = stop.untilThere(err, cluster::open);
       TrainingPlan found = stop.untilThere(err, () -> run.find(log));
-      watch(log, found, stop, cluster.given(), /* showsSize= */ false, out);
+      watch(log, found, stop, cluster, /* showsSize= */ false, out);
     }
   }
 
   /**
-   * Watches a run until it is finished or the user interrupts.
+   * Watches a run until it is finished or the user interrupts, also across restarts of the host.
    *
-   * @param options of the cluster, to print the command that watches again
    * @param showsSize whether to end with what the model needs of a device. That reads the model,
    *     which may take long
    */
   static void watch(
-      EventLog log,
+      EventLog first,
       TrainingPlan run,
       StopSignal stop,
-      String options,
+      ClusterOptions cluster,
       boolean showsSize,
-      PrintWriter out) {
-    try (RunView view = new RunView(log, run)) {
-      RunDisplay.watch(view, /* hasEvaluator= */ false, stop::isGiven, out);
-      if (view.finished().isPresent()) {
-        out.printf("Run %s is finished.%n", run.id());
-        Assessment assessment = Assessment.of(view);
-        if (run.algorithm().trainsNetwork() && assessment.level() != Assessment.Level.USELESS) {
-          view.bestRound()
-              .flatMap(RoundProgress::verdict)
-              .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
-          view.validatedResult().ifPresent(out::println);
-          if (!run.hasLayers()) {
-            PruningSavings.summary(view).ifPresent(out::println);
-          } else if (showsSize && !stop.isGiven()) {
-            printSize(log, view, out);
-          }
-          out.printf(
-              "%nTo verify the run, and get its model:%n  %s result %s%s%n",
-              Shell.coppice(), run.id(), options);
+      PrintWriter out)
+      throws Exception {
+    EventLog log = first;
+    RunView view;
+    try (RunDisplay display = RunDisplay.open(run, out)) {
+      while (true) {
+        EventLog current = log;
+        try (RunView open = new RunView(log, run)) {
+          view = open;
+          display.follow(
+              view, /* hasEvaluator= */ false, () -> stop.isGiven() || cluster.hasLost(current));
         }
-        assessment.print(out);
-      } else if (view.standing() == RunView.Standing.VOID) {
-        RunStatus status = RunStatus.of(view);
-        out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());
-      } else {
-        out.printf(
-            "%nRun %s continues. To watch it again:%n  %s run watch %s%s%n",
-            run.id(), Shell.coppice(), run.id(), options);
+        if (view.isComplete() || stop.isGiven() || !cluster.hasLost(log)) {
+          break;
+        }
+        display.pause("The host does not answer. This continues once it runs again.");
+        log = stop.untilThere(new PrintWriter(Writer.nullWriter()), cluster::open);
       }
     }
+    if (view.finished().isPresent()) {
+      printResult(log, view, cluster.given(), showsSize && !stop.isGiven(), out);
+    } else if (view.standing() == RunView.Standing.VOID) {
+      RunStatus status = RunStatus.of(view);
+      out.printf("Run %s %s. %s%n", run.id(), status.doing(), status.next());
+    } else {
+      out.printf(
+          "%nRun %s continues. To watch it again:%n  %s run watch %s%s%n",
+          run.id(), Shell.coppice(), run.id(), cluster.given());
+    }
+  }
+
+  private static void printResult(
+      EventLog log, RunView view, String options, boolean showsSize, PrintWriter out) {
+    TrainingPlan run = view.run();
+    out.printf("Run %s is finished.%n", run.id());
+    Assessment assessment = Assessment.of(view);
+    if (run.algorithm().trainsNetwork() && assessment.level() != Assessment.Level.USELESS) {
+      view.bestRound()
+          .flatMap(RoundProgress::verdict)
+          .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+      view.validatedResult().ifPresent(out::println);
+      if (!run.hasLayers()) {
+        PruningSavings.summary(view).ifPresent(out::println);
+      } else if (showsSize) {
+        printSize(log, view, out);
+      }
+      out.printf(
+          "%nTo verify the run, and get its model:%n  %s result %s%s%n",
+          Shell.coppice(), run.id(), options);
+    }
+    assessment.print(out);
   }
 
   private static void printSize(EventLog log, RunView view, PrintWriter out) {

@@ -85,7 +85,7 @@ public record StatusText(PrintWriter out) {
     names("joined", run.agents());
     status.versions().forEach((version, agents) -> line("version", version + ": " + agents));
     StatusLine.of(run).forEach(line -> line(line.label(), line.text()));
-    open.ifPresent(round -> print(round, now));
+    open.ifPresent(round -> print(round, now, run.run().needsAllPartners()));
     if (!run.seal().isEmpty()) {
       String of = run.finished().isPresent() ? "" : " of " + Figures.round(run.lastClosedRound());
       line("seal", run.seal() + of);
@@ -103,17 +103,19 @@ public record StatusText(PrintWriter out) {
     }
   }
 
-  private void print(OpenRound open, Instant now) {
+  private void print(OpenRound open, Instant now, boolean needsAll) {
     RoundOpened round = open.round();
     double age = (now.toEpochMilli() - round.getOpenedAt().toEpochMilli()) / 1e3;
     double left = (round.getDeadlineAt().toEpochMilli() - now.toEpochMilli()) / 1e3;
+    String deadline =
+        left > 0 ? "deadline in " + clock(left) : "past its deadline by " + clock(-left);
     line(
         "open",
         "%s for %s, %s"
             .formatted(
                 Figures.round(round.getRound()),
                 clock(Math.max(0, age)),
-                left > 0 ? "deadline in " + clock(left) : "past its deadline by " + clock(-left)));
+                needsAll ? "until every partner has answered" : deadline));
     names("reported", open.reported());
     names("rejected", open.rejected());
     names("waits for", open.missing());

@@ -40,7 +40,7 @@ public record OpenRound(
   }
 
   /** Like {@link #read}, for a caller that follows the submissions itself. */
-  public static Optional<OpenRound> of(RunView view, Collection<UpdateSubmitted> submissions) {
+  static Optional<OpenRound> of(RunView view, Collection<UpdateSubmitted> submissions) {
     Set<ByteBuffer> refused =
         view.newestRejections().stream()
             .map(UpdateRejected::getSubmissionDigest)

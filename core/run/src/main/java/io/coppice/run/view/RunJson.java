@@ -88,7 +88,7 @@ public final class RunJson {
     node.put("seal", run.seal());
     run.finished().ifPresent(end -> node.put("finishedAt", end.getFinishedAt().toString()));
     open.ifPresent(round -> node.set("openRound", of(round)));
-    node.put("next", RunStatus.of(run, open).next());
+    node.put("next", RunStatus.of(run, open.or(run::answers)).next());
     run.initialPruning()
         .ifPresent(
             progress ->

@@ -41,6 +41,7 @@ public record RunStatus(
     SortedMap<String, String> versions) {
 
   private static final int MAX_NAMED = 12;
+  private static final Duration FIRST_ROUND = Duration.ofSeconds(30);
   private static final Duration TIME_TO_JOIN = Duration.ofMinutes(1);
 
   /** What the run is doing, and who is missing, as one line. */
@@ -56,7 +57,7 @@ public record RunStatus(
   }
 
   public static RunStatus of(RunView run) {
-    return of(run, Optional.empty());
+    return of(run, run.answers());
   }
 
   /** With the open round, it also names those who have not answered in it. */
@@ -184,6 +185,10 @@ public record RunStatus(
               .map(late -> wayOn(run, late))
               .orElse("The round is overdue; 'coppice run status' says for whom it waits.");
         }
+        if (isSlow(run) && open.filter(round -> !round.missing().isEmpty()).isPresent()) {
+          yield "It waits for %s."
+              .formatted(Figures.list(owners(run, open.get().missing()), MAX_NAMED));
+        }
         var left = TimeLeft.seconds(run);
         yield left.isPresent() ? "About " + Figures.clock(left.getAsDouble()) + " left." : "";
       }
@@ -222,13 +227,31 @@ public record RunStatus(
     };
   }
 
+  /** Whether the open round takes far longer than those before, or the first one half a minute. */
+  public static boolean isSlow(RunView run) {
+    return run.openRound()
+        .flatMap(
+            round ->
+                run.lastClosedRound() < 0
+                    ? Optional.of(round.getOpenedAt().plus(FIRST_ROUND))
+                    : TimeLeft.stallsAt(run))
+        .filter(Instant.now()::isAfter)
+        .isPresent();
+  }
+
+  /** The partners that agents and keepers belong to; in an open run, the agents themselves. */
+  private static Set<String> owners(RunView run, Collection<String> agentsAndKeepers) {
+    Set<String> owners = new TreeSet<>();
+    for (String name : agentsAndKeepers) {
+      boolean isOwner = !run.run().isPrivate() || run.run().keepers().contains(name);
+      owners.addAll(isOwner ? Set.of(name) : run.run().partnersOf(List.of(name)));
+    }
+    return owners;
+  }
+
   /** For whom a private run waits, and how the operator continues without them. */
   private static String wayOn(RunView run, Collection<String> agentsAndKeepers) {
-    Set<String> late = new TreeSet<>();
-    for (String name : agentsAndKeepers) {
-      late.addAll(
-          run.run().keepers().contains(name) ? Set.of(name) : run.run().partnersOf(List.of(name)));
-    }
+    Set<String> late = owners(run, agentsAndKeepers);
     String waits =
         "It waits for %s; ask them to check the output of their 'coppice join'. "
             .formatted(Figures.list(late, MAX_NAMED));

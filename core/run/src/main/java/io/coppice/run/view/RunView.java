@@ -48,6 +48,7 @@ import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRejected;
+import io.coppice.schemas.UpdateSubmitted;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -141,6 +142,11 @@ public final class RunView implements AutoCloseable {
   private final Map<RejectReason, Integer> rejections = new EnumMap<>(RejectReason.class);
 
   private final List<UpdateRejected> newestRejections = new ArrayList<>();
+
+  /** Those of the newest round, and of rounds that the ledger has not reached yet. */
+  private final List<UpdateSubmitted> submissions = new ArrayList<>();
+
+  private boolean followsSubmissions;
 
   private final SlowAgents slow;
   private final Outages outages;
@@ -255,6 +261,30 @@ public final class RunView implements AutoCloseable {
     return this;
   }
 
+  /**
+   * From now on also reads the submissions, so that {@link #answers} knows who is missing. It does
+   * nothing the second time, or in a large open run, which has too many of them.
+   */
+  public void followSubmissions() {
+    if (!followsSubmissions && finished == null && !run.hasShortLedger()) {
+      followsSubmissions = true;
+      int partition = LogKeys.runPartition(run.id(), reader.partitions(Topic.ROUNDS));
+      long since = opened == null ? run.searchedSince() : submissionsSince();
+      reader.followSince(List.of(Topic.SUBMISSIONS), partition, since);
+    }
+  }
+
+  /** Notes that the owner of a shared reader passes on the submissions, too. */
+  public RunView withSubmissions() {
+    followsSubmissions = true;
+    return this;
+  }
+
+  /** Who has answered in the open round; empty if none is open, or submissions are not read. */
+  public Optional<OpenRound> answers() {
+    return followsSubmissions ? OpenRound.of(this, submissions) : Optional.empty();
+  }
+
   /** Whether all records from before the view was opened were read. */
   public boolean hasReadHistory() {
     return reader.hasReachedEnd();
@@ -289,7 +319,12 @@ public final class RunView implements AutoCloseable {
         return metric;
       }
       case SUBMISSIONS -> {
-        return finished == null ? records.submission(entry) : Optional.empty();
+        Optional<UpdateSubmitted> submission =
+            finished == null ? records.submission(entry) : Optional.empty();
+        submission
+            .filter(one -> opened == null || one.getRound() >= opened.getRound())
+            .ifPresent(submissions::add);
+        return submission;
       }
       default -> throw new IllegalStateException("not followed: " + entry.topic());
     }
@@ -304,6 +339,7 @@ public final class RunView implements AutoCloseable {
           pruner = round.getParticipants().getFirst();
         }
         slow.take(round);
+        submissions.removeIf(submission -> submission.getRound() < round.getRound());
         newestRejections.removeIf(rejected -> rejected.getRound() < round.getRound());
       }
       case LedgerEvent.Closed(var closed) -> {
@@ -335,7 +371,10 @@ public final class RunView implements AutoCloseable {
           excluded.put(agent.getAgentId(), agent);
         }
       }
-      case LedgerEvent.Finished(var end) -> finished = end;
+      case LedgerEvent.Finished(var end) -> {
+        finished = end;
+        submissions.clear();
+      }
       case LedgerEvent.Accepted accepted -> {}
       case LedgerEvent.Joined(var joined) -> {
         joinedAt.put(joined.getAgentId(), joined.getAcceptedAt().toEpochMilli());

@@ -80,9 +80,6 @@ final class LiveRun {
 
   private final Map<String, Integer> numbers = new HashMap<>();
 
-  /** The submissions of the newest round, and of rounds that the ledger has not reached yet. */
-  private final List<UpdateSubmitted> submissions = new ArrayList<>();
-
   private final TreeMap<Integer, Round> rounds = new TreeMap<>();
   private final TreeMap<Integer, Mask> masks = new TreeMap<>();
   private final Deque<Event> events = new ArrayDeque<>();
@@ -94,7 +91,7 @@ final class LiveRun {
    * @param version of the state that has the run
    */
   LiveRun(RunView view, long version) {
-    this.view = view;
+    this.view = view.withSubmissions();
     this.addedIn = version;
     this.version = version;
   }
@@ -136,7 +133,6 @@ final class LiveRun {
       case LedgerEvent.Rejected(var rejected) -> reject(rejected);
       case LedgerEvent.Named(var named) ->
           set(change(named.getRound()), named.getContributors(), Attendance.REPORTED);
-      case LedgerEvent.Finished _ -> submissions.clear();
       case LedgerEvent.Closed(var closed) -> close(closed, entry.timestamp());
       default -> {}
     }
@@ -171,7 +167,6 @@ final class LiveRun {
   }
 
   private void open(RoundOpened opened) {
-    submissions.removeIf(submission -> submission.getRound() < opened.getRound());
     Round round = change(opened.getRound());
     round.openedAt = opened.getOpenedAt().toEpochMilli();
     Set<Integer> asked =
@@ -231,7 +226,6 @@ final class LiveRun {
 
   private void take(UpdateSubmitted submission) {
     if (view.newestRound().filter(round -> round.getRound() > submission.getRound()).isEmpty()) {
-      submissions.add(submission);
       view.openRound().ifPresent(round -> change(round.getRound()));
     }
   }
@@ -280,7 +274,7 @@ final class LiveRun {
     ObjectNode json = RunJson.of(view, Optional.empty());
     limitClasses(json);
     json.put("lastRoundNumber", run().lastRound());
-    OpenRound.of(view, submissions).ifPresent(open -> json.set("open", status(open)));
+    view.answers().ifPresent(open -> json.set("open", status(open)));
     for (String trouble : List.of("missing", "slow")) {
       ObjectNode named = (ObjectNode) json.get(trouble);
       json.put(trouble + "Names", named.size());
@@ -387,7 +381,7 @@ final class LiveRun {
     char[] fates = round.attendance.fates().toCharArray();
     if (view.openRound().filter(open -> open.getRound() == number).isPresent()
         && !view.isUnblinding()) {
-      for (String agent : OpenRound.of(view, submissions).orElseThrow().reported()) {
+      for (String agent : view.answers().orElseThrow().reported()) {
         fates[numbers.get(agent)] = Attendance.REPORTED;
       }
     }

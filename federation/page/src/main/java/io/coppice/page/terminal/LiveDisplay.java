@@ -32,10 +32,19 @@ public final class LiveDisplay implements RunDisplay {
 
   @Override
   public void show(RunView view) {
+    display.update(lines(view, resize(), (System.nanoTime() - opened) / 1e9), -1);
+  }
+
+  @Override
+  public void pause(String why) {
+    display.update(new ArrayList<>(List.of(line("paused", why, resize()))), -1);
+  }
+
+  /** Follows the terminal's size, and returns its width. */
+  private int resize() {
     display.resize(terminal.getHeight(), terminal.getWidth());
     // A terminal of unknown size has width 0.
-    int width = terminal.getWidth() > 0 ? terminal.getWidth() : Integer.MAX_VALUE;
-    display.update(lines(view, width, (System.nanoTime() - opened) / 1e9), -1);
+    return terminal.getWidth() > 0 ? terminal.getWidth() : Integer.MAX_VALUE;
   }
 
   /**
@@ -44,6 +53,9 @@ public final class LiveDisplay implements RunDisplay {
   static List<AttributedString> lines(RunView view, int width, double seconds) {
     List<AttributedString> lines = new ArrayList<>();
     lines.add(line(clock(seconds), progress(view), width));
+    if (isWaiting(view)) { // after the bar, a narrow terminal would cut the names off
+      lines.add(line("slow round", RunStatus.of(view).next(), width));
+    }
     StatusLine.of(view).forEach(line -> lines.add(line(line.label(), line.text(), width)));
     return lines;
   }
@@ -74,7 +86,13 @@ public final class LiveDisplay implements RunDisplay {
             rounds,
             "█".repeat(filled),
             "·".repeat(BAR_WIDTH - filled),
-            RunStatus.of(view).next());
+            isWaiting(view) ? "" : RunStatus.of(view).next());
+  }
+
+  private static boolean isWaiting(RunView view) {
+    return view.standing() == RunView.Standing.RUNNING
+        && (RunStatus.isHeldUp(view) || RunStatus.isSlow(view))
+        && !RunStatus.of(view).next().isEmpty();
   }
 
   @Override

@@ -72,6 +72,11 @@ public final class PlainDisplay implements RunDisplay {
     }
   }
 
+  @Override
+  public void pause(String why) {
+    showStatus(why, "");
+  }
+
   /** Prints a round if it is due. Returns false if its evaluation or mask may still come. */
   private boolean show(RunView view, int number) {
     Optional<RoundProgress> round = view.round(number);
@@ -119,7 +124,8 @@ public final class PlainDisplay implements RunDisplay {
   }
 
   private void showStatus(RunView view) {
-    boolean isHeldUp = RunStatus.isHeldUp(view) && !RunStatus.isYoung(view);
+    boolean isHeldUp =
+        (RunStatus.isHeldUp(view) || RunStatus.isSlow(view)) && !RunStatus.isYoung(view);
     boolean isTraining = view.standing() == RunView.Standing.RUNNING && !isHeldUp;
     if (System.nanoTime() - printed < patience.multipliedBy(isTraining ? 10 : 1).toNanos()) {
       return;

@@ -1,5 +1,6 @@
 package io.coppice.page.terminal;
 
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -15,6 +16,9 @@ public interface RunDisplay extends AutoCloseable {
   /** Shows what is known now; called several times a second. */
   void show(RunView view);
 
+  /** Shows why the run cannot be followed at the moment, until the next {@link #show}. */
+  void pause(String why);
+
   /** Leaves the output as it is, ready for other text. */
   @Override
   void close();
@@ -27,17 +31,25 @@ public interface RunDisplay extends AutoCloseable {
    * @param isEnough asked several times a second; the display ends as soon as it is
    */
   static void watch(RunView view, boolean hasEvaluator, BooleanSupplier isEnough, PrintWriter out) {
-    Duration interval = Duration.ofMillis(250);
-    try (RunDisplay display = open(view, out)) {
-      while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view, hasEvaluator)) {
-        view.poll(interval);
-        if (view.isUpToDate()) {
-          display.show(view);
-          LockSupport.parkNanos(interval.toNanos()); // otherwise each record would cost a request
-        }
-      }
-      display.show(view);
+    try (RunDisplay display = open(view.run(), out)) {
+      display.follow(view, hasEvaluator, isEnough);
     }
+  }
+
+  /** Like {@link #watch}, but the display stays open, and can continue with a new view. */
+  default void follow(RunView view, boolean hasEvaluator, BooleanSupplier isEnough) {
+    Duration interval = Duration.ofMillis(250);
+    while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view, hasEvaluator)) {
+      view.poll(interval);
+      if (view.hasReadHistory()) {
+        view.followSubmissions();
+      }
+      if (view.isUpToDate()) {
+        show(view);
+        LockSupport.parkNanos(interval.toNanos()); // otherwise each record would cost a request
+      }
+    }
+    show(view);
   }
 
   /**
@@ -57,8 +69,9 @@ public interface RunDisplay extends AutoCloseable {
             .isPresent();
   }
 
-  private static RunDisplay open(RunView view, PrintWriter out) {
-    if (!view.run().algorithm().trainsNetwork()
+  /** Opens a display that redraws its lines if the output is a terminal, and else a plain one. */
+  static RunDisplay open(TrainingPlan run, PrintWriter out) {
+    if (!run.algorithm().trainsNetwork()
         || System.console() == null
         || !System.console().isTerminal()
         || "dumb".equals(System.getenv("TERM"))) { // it cannot redraw a line
