@@ -1,7 +1,8 @@
 """Federated learning with your own PyTorch network, through the invitation that you have from an operator."""
 
+import contextlib
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -11,7 +12,7 @@ from coppice.child import Child
 from coppice.flower import WRAP, Config, FlowerTrainer, NumPyClient
 from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
 from coppice.reading import open_run
-from coppice.refused import Refused
+from coppice.refused import Refused, SuspectModel
 from coppice.table import Table
 from coppice.trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
     from coppice.training import Test
 
-__all__ = ["Refused", "Table", "evaluate", "join", "open", "save"]
+__all__ = ["Refused", "SuspectModel", "Table", "evaluate", "join", "open", "save"]
 
 open = open_run
 
@@ -76,6 +77,9 @@ def join(
 
     Raises Refused if the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
     or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not catch it.
+
+    Raises SuspectModel, a kind of Refused, after a run whose mean update was far longer than your own. The model then
+    has the weights that it had before this call.
     """
     trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config, train)
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
@@ -83,10 +87,28 @@ def join(
         raise Refused(f"You cannot take part: {fault}.")
     if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:  # before others wait
         raise Refused(f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}.")
-    return Bridge(trainer).serve(Child(
-        "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
-        ownLoop=train is not None, buffers=list(trainer.buffers),
-        maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
+    with _restored_if_suspect(model):
+        return Bridge(trainer).serve(Child(
+            "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
+            ownLoop=train is not None, buffers=list(trainer.buffers),
+            maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
+
+
+@contextlib.contextmanager
+def _restored_if_suspect(model: "torch.nn.Module | None") -> Iterator[None]:
+    """Each round loads the run's weights into the model, so a script that catches the error could still save them."""
+    if model is None:
+        yield
+        return
+    from coppice.network import Network
+
+    network = Network(model)
+    before = network.vector()
+    try:
+        yield
+    except SuspectModel:
+        network.load(before)
+        raise
 
 
 def evaluate(

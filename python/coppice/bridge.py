@@ -6,7 +6,7 @@ import traceback
 import numpy as np
 
 from coppice.child import Child, Message, Part
-from coppice.refused import Refused
+from coppice.refused import Refused, SuspectModel
 from coppice.terminal import read_answer
 from coppice.trainer import Arrays, ChangedError, Floats, Record, Tested, Trainer, Work
 
@@ -29,6 +29,8 @@ class Bridge:
             with child:
                 for message in child.messages():
                     self._take(child, *message)
+        except SuspectModel:
+            raise
         except (KeyboardInterrupt, Refused) as e:
             sentence = str(e) or "Stopped. Start the same script again to continue."
             if not self.result:
@@ -53,6 +55,8 @@ class Bridge:
             case "ask":  # other runs continue meanwhile
                 self.asking = threading.Thread(target=ask, name="coppice-question", daemon=True)
                 self.asking.start()
+            case "suspect":
+                raise SuspectModel(fields["text"])
             case "weights":
                 self.result = fields["run"], floats(arrays[0])
             case _:

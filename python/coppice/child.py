@@ -22,7 +22,7 @@ from typing import Any
 from coppice.refused import Refused
 from coppice.trainer import Record
 
-PROTOCOL = 2  # a clone may be newer than its build
+PROTOCOL = 3  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
 
 DIAGNOSTICS = logging.getLogger("coppice.diagnostics")

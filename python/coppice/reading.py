@@ -111,6 +111,8 @@ class OpenedRun:
     def load(self, model: "torch.nn.Module", after: int | None = None) -> "dict[str, torch.Tensor]":
         """Gives a network the newest weights of the run, or those after a round. Returns its state_dict.
 
+        Suspect weights, which coppice.join holds back, are loaded with a warning.
+
         Raises Refused if the run has another network, or if the log has no model of that round that verifies.
         """
         from coppice.network import Network, frozen_fault
@@ -124,6 +126,15 @@ class OpenedRun:
         _, (weights,) = self.reader.read("load", run=self.id, after=None if after is None else int(after))
         network.load(floats(weights))
         return model.state_dict()
+
+    def accept(self) -> None:
+        """Accepts the run's newest weights after coppice.join has raised SuspectModel. Test them first, with load.
+
+        Then coppice.join returns them, and runs that continue from them are no longer suspect.
+
+        Raises Refused unless the run was opened in a partner's directory.
+        """
+        self.reader.read("accept", run=self.id)
 
 
 def pandas() -> Any:

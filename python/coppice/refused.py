@@ -1,4 +1,4 @@
-"""The one error of this package."""
+"""The errors of this package."""
 
 import builtins
 from typing import TYPE_CHECKING
@@ -23,3 +23,10 @@ class Refused(Ending):
     def _render_traceback_(self) -> list[str]:
         """What notebooks show."""
         return [str(self)]
+
+
+class SuspectModel(Refused):
+    """The run has ended, but another partner's updates may have ruined its model, so you do not get the weights.
+
+    You can still take part in further runs, so a loop over several runs should catch it.
+    """

@@ -42,3 +42,13 @@ def test_another_build_is_refused(bundle: Path, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr("coppice.child.PROTOCOL", 0)
     with pytest.raises(coppice.Refused, match="does not fit this build of Coppice"):
         coppice.open(bundle)
+
+
+def test_model_keeps_its_weights_if_those_of_the_run_are_suspect() -> None:
+    model = torch.nn.Sequential(torch.nn.Linear(4, 3), torch.nn.BatchNorm1d(3))
+    before = model[0].weight.clone()
+    with pytest.raises(coppice.SuspectModel), coppice._restored_if_suspect(model):
+        torch.nn.init.zeros_(model[0].weight)
+        model[1].running_var += 1000
+        raise coppice.SuspectModel("ruined")
+    assert model[0].weight.equal(before) and model[1].running_var.tolist() == [1, 1, 1]

@@ -24,6 +24,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.schemas.AbsenceReason;
@@ -107,6 +108,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
   private Uplink uplink;
   private SharedFollower follower;
   private ClientWork work;
+  private MeanCheck means = MeanCheck.NEW;
 
   /** The newest round, if it was not to be evaluated; an early end can make it the last one. */
   private FoldedRound unevaluated;
@@ -201,6 +203,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
       return; // opening a writer would fence this agent's successor
     }
     measure();
+    means = workload.recall(run);
     try (Uplink openUplink = openUplink();
         SharedFollower openFollower = device.follow(followed, run, new Watcher());
         ClientWork openWork = data.work()) {
@@ -400,10 +403,22 @@ public final class EdgeAgent extends RestartingWorker.Work {
       costs.begin(turn.round);
       Optional<ClientUpdate> update = work.compute(model, turn);
       if (update.isPresent() && !stopped) {
+        // Before the update is sent, so that its round is judged even after a crash.
+        advance(means.withUpdate(run, update.get(), model.mask(), data.epoch()));
         submitInTime(update.get(), turn);
       }
     }
     phase = Phase.WAITING_FOR_ROUND;
+  }
+
+  private void advance(MeanCheck next) {
+    if (!next.equals(means)) {
+      workload.remember(run, next);
+    }
+    if (means.finding().isEmpty()) {
+      next.finding().ifPresent(found -> workload.warn(found.warning(run.id())));
+    }
+    means = next;
   }
 
   // Submitting
@@ -616,6 +631,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
       view.folded(folded);
       int round = folded.round();
       metrics.folded(round, folded.mask().density());
+      if (folded.norms() != null) {
+        advance(means.withMean(folded.norms()));
+      }
       if (phase != Phase.CATCHING_UP
           && run.definition().getEvaluation().getMode() == EvaluationMode.FEDERATED) {
         unevaluated = run.isEvaluated(round) ? null : folded;

@@ -1,5 +1,6 @@
 package io.coppice.agent;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.consent.PartnerData;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.log.EventLog;
@@ -7,8 +8,11 @@ import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.MeanCheck;
 import io.coppice.schemas.RoundEvaluated;
+import java.util.OptionalInt;
 import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
 
 /** What computes for an agent: Coppice's own layers, or a network that the owner brings. */
 public interface Workload {
@@ -34,10 +38,31 @@ public interface Workload {
   Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
       throws InterruptedException;
 
+  /** Returns the check of a run's means as it was last remembered. By default, it starts over. */
+  default MeanCheck recall(TrainingPlan run) {
+    return MeanCheck.NEW;
+  }
+
+  /**
+   * Keeps the check of a run's means for {@link #recall}. It must not throw, because the check must
+   * not affect the agent's participation.
+   */
+  default void remember(TrainingPlan run, MeanCheck check) {}
+
+  /** Tells the data's owner something that must stay on this machine. By default, it is logged. */
+  default void warn(Diagnostic warning) {
+    LoggerFactory.getLogger(Workload.class).warn(warning.text());
+  }
+
   /** The samples of one run, and what computes on them. Used by one thread. */
   interface Prepared extends AutoCloseable {
     /** Returns the number of training samples, without the hold-out. Only open runs publish it. */
     int sampleCount();
+
+    /** The samples of one epoch if the owner's code may choose the steps; empty if the run does. */
+    default OptionalInt epoch() {
+      return OptionalInt.empty();
+    }
 
     /** Whether a measurement of Coppice's own layers tells what a round costs. */
     boolean isMeasurable();

@@ -2,7 +2,6 @@ package io.coppice.audit;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
@@ -11,6 +10,8 @@ import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.model.MeanCheck;
+import io.coppice.run.model.RoundNorms;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.Digests;
@@ -29,15 +30,13 @@ public final class Lineage {
   /**
    * A model that follows from signed records.
    *
-   * @param growingSums as in {@link Verification}
+   * @param norms of the means that the model has taken so far; empty unless a {@link MeanCheck}
+   *     judges the run
    * @param scores as in {@link Verification}, up to the model's round
    * @param sum the aggregate of the model's round, if the algorithm solves a head
    */
   public record Replay(
-      RunModel model,
-      Optional<Diagnostic> growingSums,
-      List<RoundValidated> scores,
-      Optional<long[]> sum) {}
+      RunModel model, List<RoundNorms> norms, List<RoundValidated> scores, Optional<long[]> sum) {}
 
   /** Which updates a replay downloads and sums again. */
   public enum Updates {
@@ -295,7 +294,7 @@ public final class Lineage {
         }
         pass.resume(store, past);
         Replay replay =
-            new Replay(pass.modelAfter(round), pass.growingSums(), pass.scores(), pass.lastSum());
+            new Replay(pass.modelAfter(round), pass.norms(), pass.scores(), pass.lastSum());
         if (isConfirmed) {
           pass.confirm();
         }

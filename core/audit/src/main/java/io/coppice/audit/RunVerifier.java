@@ -1,7 +1,6 @@
 package io.coppice.audit;
 
 import io.coppice.audit.AggregateVerifier.Aggregates;
-import io.coppice.common.Diagnostic;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.ledger.Admission;
@@ -14,7 +13,9 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RoundNorms;
 import io.coppice.run.view.Outages;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.Contributor;
@@ -113,12 +114,10 @@ public final class RunVerifier {
   public Verification verify() throws InterruptedException {
     Optional<Violation> violation = Optional.empty();
     Optional<String> link = Optional.empty();
-    Optional<Diagnostic> growingSums = Optional.empty();
     try {
       List<PeekingCursor> partitions = PeekingCursor.ofShards(source, run, Topic.CHECKPOINTS);
       try (Pass pass = new Pass(partitions, /* comparesModels= */ true)) {
         pass.verify();
-        growingSums = pass.growingSums();
       }
       checkSeal();
       link = Lineage.verify(source, run, options.threads());
@@ -144,7 +143,6 @@ public final class RunVerifier {
         link,
         outages.summary(),
         noise.warning(),
-        growingSums,
         scores,
         pending,
         withoutVerdict,
@@ -177,6 +175,9 @@ public final class RunVerifier {
     private FoldedRound folded;
 
     private long[] lastSum;
+
+    /** As in {@link Lineage.Replay#norms}. */
+    private final List<RoundNorms> norms = new ArrayList<>();
 
     /** Caches {@link #start()}; null if the model has changed. */
     private ByteBuffer start;
@@ -299,7 +300,7 @@ public final class RunVerifier {
       sums.resume(state.positions());
       fold.onMask(masks.published());
       fold.restore(lastRound + 1, masks.published().getVersion(), snapshot.checkpoint());
-      fold.restoreGrowth(state.growth());
+      norms.addAll(state.norms());
     }
 
     private VerifiedModels.Snapshot snapshot() {
@@ -313,7 +314,7 @@ public final class RunVerifier {
               deltasDigest,
               voided,
               sums.positions(),
-              fold.growth());
+              norms);
       return new VerifiedModels.Snapshot(state, scores, fold.checkpoint());
     }
 
@@ -341,8 +342,8 @@ public final class RunVerifier {
       return List.copyOf(scores);
     }
 
-    Optional<Diagnostic> growingSums() {
-      return fold.growingSums();
+    List<RoundNorms> norms() {
+      return List.copyOf(norms);
     }
 
     RunModel modelAfter(int round) throws InterruptedException {
@@ -501,6 +502,9 @@ public final class RunVerifier {
             "Round " + closed.getRound() + " is verified, but cannot be folded.");
       }
       fold.validation().ifPresent(scores::add);
+      if (folded.norms() != null && MeanCheck.judges(run)) {
+        norms.add(folded.norms());
+      }
     }
 
     private void readMaskAfter(ClosedRound round, Map<String, UpdateSubmitted> contributed) {

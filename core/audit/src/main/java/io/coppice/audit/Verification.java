@@ -9,7 +9,6 @@ import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunStopped;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The result of a verification.
@@ -31,7 +30,6 @@ import java.util.stream.Stream;
  * @param link how far the link to an earlier run was checked; empty if there is none
  * @param outages which partners the sums lack, and which rounds were dropped
  * @param missingNoise a warning if the sums show that a keeper has added too little noise
- * @param growingSums a sentence if sums have become far longer than the first ones
  * @param scores the validation scores, oldest first, from the signed sums
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
@@ -54,7 +52,6 @@ public record Verification(
     @JsonIgnore Optional<String> link,
     @JsonIgnore Optional<String> outages,
     @JsonIgnore Optional<Diagnostic> missingNoise,
-    @JsonIgnore Optional<Diagnostic> growingSums,
     @JsonIgnore List<RoundValidated> scores,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
@@ -79,9 +76,7 @@ public record Verification(
     link.ifPresent(checked -> json.put("link", checked));
     outages.ifPresent(text -> json.put("outages", text));
     missingNoise.ifPresent(warning -> json.put("missingNoise", warning.text()));
-    growingSums.ifPresent(warning -> json.put("growingSums", warning.text()));
-    Stream.concat(missingNoise.stream(), growingSums.stream())
-        .forEach(warning -> json.withArrayProperty("diagnostics").add(warning.toJson()));
+    missingNoise.ifPresent(warning -> json.putArray("diagnostics").add(warning.toJson()));
     pending.ifPresent(missing -> json.put("pending", missing));
     violation.ifPresent(
         fault -> {

@@ -6,7 +6,7 @@ import io.coppice.common.WholeFile;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.model.ModelFold;
+import io.coppice.run.model.RoundNorms;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
@@ -71,7 +71,7 @@ public final class VerifiedModels {
       ByteBuffer deltas,
       int voided,
       List<Map<Topic, Long>> positions,
-      ModelFold.Growth growth) {}
+      List<RoundNorms> norms) {}
 
   @SuppressWarnings("ArrayRecordComponent") // a model: handed over, never compared
   record Snapshot(State state, List<RoundValidated> scores, float[] checkpoint) {}

@@ -500,7 +500,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * @param ifDeleted the consequence of deleting the file, which the error message explains
    * @throws DataFormatException if it is damaged
    */
-  <T> Optional<T> readJson(String name, Class<T> type, String ifDeleted) {
+  public <T> Optional<T> readJson(String name, Class<T> type, String ifDeleted) {
     String json = String.join("\n", lines(name));
     try {
       return json.isEmpty() ? Optional.empty() : Optional.ofNullable(JSON.readValue(json, type));
@@ -510,7 +510,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  void writeJson(String name, Object record) {
+  public void writeJson(String name, Object record) {
     write(name, JSON.valueToTree(record).toPrettyString() + "\n");
   }
 

@@ -61,7 +61,8 @@ public class BrokerOptions {
         .orElse(ClientConfigFile.NONE);
   }
 
-  private Optional<Path> clientConfigFile() {
+  /** The file of client properties that options or environment name, or that of a host here. */
+  public final Optional<Path> clientConfigFile() {
     return value(commandConfig, "COPPICE_COMMAND_CONFIG")
         .map(name -> Path.of(name.replace("{agent}", agent)))
         .or(this::hosted);

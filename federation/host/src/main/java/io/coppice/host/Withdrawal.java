@@ -34,7 +34,6 @@ import java.util.function.BooleanSupplier;
  */
 public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWriter out) {
 
-  private static final String REASON = "a partner was withdrawn";
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /**
@@ -58,7 +57,7 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
     for (RunView view : RunView.of(log, left)) {
       TrainingPlan run = view.run();
       boolean isInterrupted =
-          view.earlyEnd().filter(end -> end.getReason().equals(REASON)).isPresent()
+          view.isInterrupted()
               && all.stream().noneMatch(other -> other.lineage(all).indexOf(run.id()) > 0);
       List<String> gone = Members.gone(coalition, run);
       if ((view.finished().isEmpty() || isInterrupted) && RunStatus.survivesWithdrawal(view)) {
@@ -78,11 +77,11 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
       throws InterruptedException {
     RunControl control = new RunControl(log, view, TIMEOUT);
     if (view.refusal(RunAction.STOP, "").isEmpty()) {
-      control.issue(RunAction.STOP, "", REASON);
+      control.issue(RunAction.STOP, "", RunView.WITHDRAWAL);
     }
     await(view, () -> !view.isUnblinding() || staysBlinded(log, view, gone));
     if (view.refusal(RunAction.FINISH, "").isEmpty()) {
-      control.issue(RunAction.FINISH, "", REASON);
+      control.issue(RunAction.FINISH, "", RunView.WITHDRAWAL);
     }
     await(
         view, () -> view.finished().isPresent() && view.round(view.lastClosedRound()).isPresent());

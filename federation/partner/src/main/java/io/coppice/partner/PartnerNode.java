@@ -18,6 +18,8 @@ import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.partner.models.ModelStore;
+import io.coppice.partner.models.SuspectModels;
+import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
@@ -27,6 +29,7 @@ import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
+import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LogKeys;
 import io.coppice.service.PeriodicTasks;
@@ -396,7 +399,9 @@ public final class PartnerNode implements AutoCloseable {
     consent = setup.consent();
     log = relay.log();
     files = setup.data().map(_ -> new OwnFiles(setup, log, () -> isWithdrawn, this::rejoin));
-    Workload workload = files.map(Workload::of).orElseGet(setup.trainer()::orElseThrow);
+    Workload workload =
+        new SuspectModels(home)
+            .watching(files.map(Workload::of).orElseGet(setup.trainer()::orElseThrow), owner);
 
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
@@ -606,8 +611,8 @@ public final class PartnerNode implements AutoCloseable {
    * While the owner has not agreed to the run's partners and keepers, this keeps waiting.
    *
    * @return the ONNX file, even if a better model stays the current one
-   * @throws UserError if the run gives this partner no verified model, or the node is closed first.
-   *     Also if the id is malformed, or the partner has a trainer
+   * @throws UserError if the run gives this partner no verified model or a suspect one, or the node
+   *     is closed first. Also if the id is malformed, or the partner has a trainer
    */
   public Path awaitModel(String runId) throws InterruptedException {
     LogKeys.checkGivenName("The run", runId);
@@ -628,6 +633,10 @@ public final class PartnerNode implements AutoCloseable {
     if (!store.isVerified(runId)) {
       throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
     }
+    Failures.throwIf(
+        store.suspicion(runId).map(Diagnostic::text),
+        why ->
+            UserError.failed("%s To use %s anyway, run 'coppice model use %s'.", why, file, runId));
     return file;
   }
 
@@ -638,6 +647,8 @@ public final class PartnerNode implements AutoCloseable {
    *     Trainer}
    * @throws UserError if there is no trainer, it cannot take part, the run gives no verified model,
    *     or the node is closed first
+   * @throws SuspectModelException if another partner may have ruined the model; see {@link
+   *     #acceptParameters}
    */
   public float[] awaitParameters(String runId) throws InterruptedException {
     return awaitParameters(Optional.of(runId), (_, _) -> {});
@@ -666,6 +677,19 @@ public final class PartnerNode implements AutoCloseable {
       }
     }
     return result.weights();
+  }
+
+  /**
+   * Accepts a run's newest parameters although they are suspect. {@link #awaitParameters(String)}
+   * then returns them, and runs that continue from them are no longer suspect.
+   *
+   * @throws UserError if the log has no such run
+   */
+  public void acceptParameters(String runId) {
+    TrainingPlan run =
+        TrainingPlans.find(log, Optional.of(runId))
+            .orElseThrow(() -> UserError.badInput("There is no run %s.", runId));
+    new SuspectModels(home).accept(run.digest(), log.state(run).lastClosedRound());
   }
 
   /**

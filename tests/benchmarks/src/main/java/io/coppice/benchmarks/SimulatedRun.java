@@ -19,6 +19,7 @@ import io.coppice.run.Values;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
 import io.coppice.run.model.MaskRecords;
+import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -37,6 +38,7 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
 
@@ -60,6 +62,8 @@ final class SimulatedRun {
   private final ModelFold fold;
   private final ValidationCurve validation;
   private final List<RunModel> models = new ArrayList<>();
+  private final List<MeanCheck> checks = new ArrayList<>();
+  private final List<Integer> skipped = new ArrayList<>();
   private FoldedRound folded;
   private long uploadBytes;
 
@@ -86,6 +90,7 @@ final class SimulatedRun {
         String id = LocalPartners.agentId(agents.size(), shares.size());
         agents.add(
             run.algorithm().client(run, id, run.algorithm().prepare(run, share, _ -> {}), device));
+        checks.add(MeanCheck.NEW);
       }
       trainWith(agents);
       return new Result(
@@ -99,6 +104,16 @@ final class SimulatedRun {
     }
   }
 
+  /** The rounds whose sums were skipped as too long. */
+  List<Integer> skipped() {
+    return skipped;
+  }
+
+  /** The means that agents would warn their owners of. */
+  List<MeanCheck.Finding> findings() {
+    return checks.stream().flatMap(check -> check.finding().stream()).toList();
+  }
+
   private void trainWith(List<ClientWork> agents) throws InterruptedException {
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Decider decider = policy.begin(run);
@@ -107,9 +122,11 @@ final class SimulatedRun {
     fold.restore(0, 0, initial);
     for (int round = 0; round <= run.lastRound(); round++) {
       List<ClientUpdate> updates = new ArrayList<>();
-      for (ClientWork agent : agents) {
+      for (int a = 0; a < agents.size(); a++) {
         // Only the work of open runs asks its turn for anything.
-        updates.add(agent.compute(fold.model(), null).orElseThrow().inLogOrder(run, fold.mask()));
+        ClientUpdate update = agents.get(a).compute(fold.model(), null).orElseThrow();
+        checks.set(a, checks.get(a).withUpdate(run, update, fold.mask(), OptionalInt.empty()));
+        updates.add(update.inLogOrder(run, fold.mask()));
       }
       RoundClosed closed = closed(round);
       fold.onClosed(closed);
@@ -121,6 +138,12 @@ final class SimulatedRun {
             updates.stream()
                 .<Values>map(update -> new Values.Mean(update.upload().orElseThrow()))
                 .toList());
+      }
+      if (folded.norms() != null) {
+        checks.replaceAll(check -> check.withMean(folded.norms()));
+      }
+      if (folded.isSkipped()) {
+        skipped.add(round);
       }
       if (run.newMaskAfter(round)) {
         PruningDecision decision = decider.decide(folded.outcome(run));

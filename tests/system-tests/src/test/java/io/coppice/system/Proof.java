@@ -351,7 +351,8 @@ final class Proof {
     boolean skips =
         !isTrusted
             && (length > 5 * e || norm(delta, false) * f > 50 * (norm(model, false) + 1) * e);
-    double next = skips ? 2 * e : Math.max(length, 0.8 * usual[0]);
+    boolean isFirst = usual[0] == 0 && length > 0 && !own;
+    double next = skips ? 2 * e : Math.max(length, 0.8 * (isFirst ? p : usual[0]));
     boolean forgets = trustsFirst && run.decisions().every() > 1;
     usual[0] = (float) (own || !run.newMaskAfter(round) ? next : forgets ? 0 : Math.max(next, p));
     return skips;
@@ -417,7 +418,17 @@ final class Proof {
             ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
             : null;
     return new FoldedRound(
-            round, mask, before, parameters, delta, upload, null, published.getCost(), null, null)
+            round,
+            mask,
+            before,
+            parameters,
+            delta,
+            upload,
+            null,
+            published.getCost(),
+            null,
+            null,
+            null)
         .outcome(run);
   }
 

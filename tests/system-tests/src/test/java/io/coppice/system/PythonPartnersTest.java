@@ -22,6 +22,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.MaskPublished;
@@ -357,6 +358,80 @@ class PythonPartnersTest {
     cluster.kafka().command(old.id(), RunAction.FINISH, "", "");
   }
 
+  /** Partner b dies before it sees the last sum, and partner c makes that sum far too long. */
+  @Test
+  void anAccidentReachesNoSoundScriptUntilItsOwnerAcceptsIt() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of(), "a");
+    count(Map.of("ANSWERS", ANSWERS + "y\n"), "b");
+    count(Map.of("FAULTY_ROUND", "0", "HELD_ROUND", "0"), "c");
+    TrainingPlan first = counting("spoilt", 2, "rounds=1", "privacy.keepers=[a, c]");
+    cluster.await(
+        first,
+        "b has sent its update",
+        log -> log.submissions().stream().anyMatch(one -> one.getAgentId().equals("b-agent")));
+    kill(scripts.get(3));
+    kill(scripts.get(2));
+    count(Map.of("FAULTY_ROUND", "0"), "c");
+    cluster.finish(first);
+    assertThat(exitCodes()).as(outputs()).containsExactly(0, 1, 0);
+    assertThat(output("a"))
+        .contains("Warning: In round 0 of run spoilt", "at least 51 times", "in arr_0")
+        .contains("do not get the weights of run spoilt")
+        .doesNotContain("counted");
+    ShownOutput.in("docs/pytorch.md", "the mean of all updates")
+        .varying("month-2", "1.running_var")
+        .assertPrinted(output("a"));
+
+    count(Map.of(), "a", "b", "c");
+    cluster.await("b names the run", () -> output("b").contains("pass run=\"spoilt\""));
+    cluster.finish(continuing("spoilt", "heir"));
+    assertThat(exitCodes()).as(outputs()).containsExactly(1, 1, 0);
+    assertThat(output("b")).contains("Run heir continues from a suspect model: In round 0");
+
+    start("a", COUNTING, Map.of("ACCEPTS", "a"), invitation("a"), "2", "heir");
+    assertThat(exitCodes()).as(outputs()).containsExactly(0);
+    assertThat(output("a")).contains("Nobody has published a test").endsWith("counted to 52\n");
+    CommandRun audit =
+        operator("audit", "verify", "heir", "--model=" + directory.resolve("a/trained.npz"));
+    assertThat(audit.out()).contains("is verified: it is the model of run heir after round 0");
+  }
+
+  @Test
+  @Tag("platform")
+  void afterAWithdrawalScriptsGetTheWeightsOfTheRunThatContinues() throws Exception {
+    assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
+    count(Map.of(), "a");
+    start("b", COUNTING, Map.of(), invitation("b"), "2", "cut");
+    count(Map.of("HELD_ROUND", "1"), "c");
+    TrainingPlan run = counting("cut", 2, "rounds=2");
+    cluster.await("round 0 has closed", () -> output("c").contains("held"));
+    cluster.kafka().command(run.id(), RunAction.FINISH, RunView.WITHDRAWAL, "");
+    kill(scripts.getLast());
+    cluster.await("a waits", () -> output("a").contains("Run cut was interrupted"));
+    count(Map.of(), "c");
+
+    finish(continuing("cut", "rest"));
+
+    for (String name : List.of("a", "b")) {
+      assertThat(output(name)).endsWith("the weights of run rest.\ncounted to 2\n");
+    }
+  }
+
+  private TrainingPlan continuing(String from, String id) {
+    return define(id, List.of("--from=" + from, "--rounds=1"));
+  }
+
+  /** Waits until all scripts have ended, and forgets them. */
+  private List<Integer> exitCodes() throws InterruptedException {
+    List<Integer> codes = new ArrayList<>();
+    for (Process script : scripts) {
+      codes.add(script.waitFor(Await.LIMIT) ? script.exitValue() : null);
+    }
+    killAll();
+    return codes;
+  }
+
   private void count(Map<String, String> environment, String... partners) throws IOException {
     for (String name : partners) {
       start(name, COUNTING, environment, invitation(name), "2");
@@ -557,22 +632,30 @@ class PythonPartnersTest {
     cluster.await(
         "all partners have joined",
         () -> coalition.partners().all().stream().allMatch(partner -> partner.agent().isPresent()));
-    List<String> command =
+    List<String> options =
         new ArrayList<>(
             List.of(
-                "run",
-                "start",
-                "--run=" + id,
                 "--model=" + directory.resolve(model),
-                "--coalition=" + coalition.directory(),
-                "--bootstrap=" + cluster.config().bootstrapServers(),
-                "--registry=" + cluster.config().registryUrl(),
                 "--set=pruning.initial=false",
                 "--set=evaluation.every=2"));
-    List.of(settings).forEach(setting -> command.add("--set=" + setting));
-    CommandRun operator = CommandRun.of(command.toArray(String[]::new));
+    List.of(settings).forEach(setting -> options.add("--set=" + setting));
+    return define(id, options);
+  }
+
+  private TrainingPlan define(String id, List<String> options) {
+    Stream<String> start =
+        Stream.of("run", "start", "--run=" + id, "--coalition=" + coalition.directory());
+    CommandRun operator = operator(Stream.concat(start, options.stream()).toArray(String[]::new));
     assertThat(operator.exitCode()).as(operator.err()).isZero();
     return TrainingPlans.find(cluster.kafka(), Optional.of(id)).orElseThrow();
+  }
+
+  private CommandRun operator(String... words) {
+    Stream<String> log =
+        Stream.of(
+            "--bootstrap=" + cluster.config().bootstrapServers(),
+            "--registry=" + cluster.config().registryUrl());
+    return CommandRun.of(Stream.concat(Stream.of(words), log).toArray(String[]::new));
   }
 
   /** Verifies the run from its log, and waits until all scripts have ended. */

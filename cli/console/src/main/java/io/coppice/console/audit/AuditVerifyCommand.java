@@ -254,7 +254,11 @@ final class AuditVerifyCommand extends Subcommand {
       out.println(
           "Not proved: that agents have limited each record, and keepers have added noise.");
       result.missingNoise().ifPresent(out::println);
-      result.growingSums().ifPresent(out::println);
+    }
+    if (modelPath == null) { // otherwise the file's verdict says it, for the file's round
+      result
+          .unprovedIdentities(result.lastRound())
+          .ifPresent(what -> out.println("Not proved: " + what + "."));
     }
     printSigned(run, result);
     result.link().ifPresent(out::println);

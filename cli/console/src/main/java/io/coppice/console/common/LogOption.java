@@ -44,6 +44,11 @@ public final class LogOption {
       return Optional.ofNullable(directory).map(given -> given.dir);
     }
 
+    /** The file of client properties through which the log is reached, if there is one. */
+    public Optional<Path> clientConfigFile() {
+      return directory != null ? Optional.empty() : cluster.clientConfigFile();
+    }
+
     /** The faults of the {@code coppice host} that serves this log, if there is one. */
     public List<Diagnostic> hostFaults() {
       return directory != null ? List.of() : cluster.hostFaults();

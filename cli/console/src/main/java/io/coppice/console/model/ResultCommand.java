@@ -20,6 +20,8 @@ import io.coppice.data.source.Split;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ModelStore;
+import io.coppice.partner.models.SuspectModels;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
@@ -100,6 +102,8 @@ public final class ResultCommand extends Subcommand {
             .ifPresent(out::println);
         return;
       }
+      Optional<Diagnostic> doubt = doubt(open, run, view.resultRound());
+      doubt.ifPresent(out::println);
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);
         explainWeights(view, best, proof);
@@ -113,7 +117,7 @@ public final class ResultCommand extends Subcommand {
               .applyTo(ModelCard.of(model, open.log(), view))
               .verified("The whole run was recomputed from its signed updates.");
       verified.origin().ifPresent(text -> card.warn(Diagnostic.warning("unverified-start", text)));
-      verified.run().growingSums().ifPresent(card::warn);
+      doubt.ifPresent(card::warn);
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
       if (own.isEmpty()) {
         PrecisionOption.testRounding(card, log.directory(), out);
@@ -147,6 +151,21 @@ public final class ResultCommand extends Subcommand {
       card.rareClasses().forEach(out::println);
       assess(view);
     }
+  }
+
+  /** Why the model is suspect, if the log is read in the name of a partner who has found that. */
+  private Optional<Diagnostic> doubt(OpenLog open, TrainingPlan run, int round)
+      throws InterruptedException {
+    Optional<ModelStore> own = log.clientConfigFile().flatMap(ModelStore::around);
+    return own.isEmpty()
+        ? Optional.empty()
+        : new SuspectModels(own.get().home()).doubt(open.log(), run, round, List.of());
+  }
+
+  private static String audit(Path proof, Verified verified, Path model) {
+    return "%s audit verify --bundle %s --model %s --seal %s"
+        .formatted(
+            Shell.coppice(), Shell.quoted(proof), Shell.quoted(model), verified.run().head());
   }
 
   /** A checkpoint would be faster, but the operator could add a forged one after the audit. */
@@ -244,7 +263,6 @@ public final class ResultCommand extends Subcommand {
       line.wipe();
       result.link().ifPresent(out::println);
       result.missingNoise().ifPresent(out::println);
-      result.growingSums().ifPresent(out::println);
       origin.ifPresent(out::println);
       return new Verified(result, origin);
     } catch (Violation e) {

@@ -47,6 +47,7 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import io.coppice.testing.Submissions;
 import java.nio.ByteBuffer;
 import java.security.KeyPair;
 import java.time.Instant;
@@ -106,6 +107,25 @@ class RunViewTest {
     }
     assertThat(view.openRound().orElseThrow().getParticipants()).hasSize(2);
     assertThat(view.submissionsSince()).isEqualTo(1_000);
+  }
+
+  @Test
+  void aSlowRoundNamesWhomItWaitsForLongBeforeItsDeadline() {
+    TrainingRun.Builder definition = Definitions.run("run");
+    definition.getParticipation().setDeadlineMillis(3_600_000L);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    for (int seconds : List.of(0, 60)) {
+      RunState state = new RunState(run);
+      RunView view = new RunView(serdes, run, null, List::of).withSubmissions();
+      ledger(view, state, new RunAccepted(run.digestBytes(), Instant.EPOCH));
+      for (String agent : List.of("a", "b")) {
+        ledger(view, state, new AgentAccepted(agent, Definitions.anyKey(), 1, 1L, Instant.EPOCH));
+      }
+      ledger(view, state, state.opening(Instant.now().minusSeconds(seconds)).orElseThrow());
+      take(view, Topic.SUBMISSIONS, serdes.submissions, Submissions.of("run", 0, "a"));
+
+      assertThat(RunStatus.of(view).next()).isEqualTo(seconds == 0 ? "" : "It waits for b.");
+    }
   }
 
   @Test
@@ -424,14 +444,17 @@ class RunViewTest {
   }
 
   @Test
-  void skippedSumsAreAWarningEvenIfTheModelIsGood() {
+  void oneSkippedSumIsANoteAndSeveralAreAWarning() {
     RunView view = finished("run", null, right(90, 90, 0.3), right(90, 90, 0.3));
     for (int round : List.of(1, 1, 7)) {
       take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new SumSkipped(round)));
     }
-
     assertThat(Assessment.of(view).diagnostic().orElseThrow().toString())
-        .startsWith("Warning: Skipped 1 sum with a far too large norm (round 1)");
+        .startsWith("Round 1 was skipped");
+
+    take(view, Topic.METRICS, serdes.metrics, new MetricEntry("run", new SumSkipped(0)));
+    assertThat(Assessment.of(view).diagnostic().orElseThrow().toString())
+        .startsWith("Warning: Rounds 0, 1 were skipped");
   }
 
   @Test

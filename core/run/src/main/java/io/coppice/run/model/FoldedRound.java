@@ -27,6 +27,7 @@ import java.nio.ByteBuffer;
  * @param deltas digest of the round's deltas, as agents sign it
  * @param sum the round's aggregate if the algorithm {@linkplain io.coppice.run.Algorithm#solvesHead
  *     solves a head}; otherwise null
+ * @param norms null unless this is a training round, and its aggregate is a mean
  */
 @SuppressWarnings("ArrayRecordComponent") // the vectors of a model: handed over, never compared
 public record FoldedRound(
@@ -39,7 +40,8 @@ public record FoldedRound(
     Mask proposed,
     MeasuredCost cost,
     ByteBuffer deltas,
-    long[] sum) {
+    long[] sum,
+    RoundNorms norms) {
 
   public int round() {
     return closed.getRound();

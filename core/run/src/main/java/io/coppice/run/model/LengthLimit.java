@@ -1,19 +1,13 @@
 package io.coppice.run.model;
 
-import io.coppice.common.Diagnostic;
-import io.coppice.common.model.Mask;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.Values;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import java.util.Arrays;
-import java.util.List;
-import java.util.Optional;
 
 /**
- * Finds aggregates that are far longer than those before. In a private run, nothing else can stop a
- * single bad update.
+ * A fuse that skips aggregates which are far longer than those before. In a private run, nothing
+ * else can stop a single bad update. Honest sums can trip it too, so a skip accuses nobody.
  */
 /*
  * All readers must decide alike, so docs/log-format.md#long-sums fixes the arithmetic. The limit
@@ -31,9 +25,6 @@ final class LengthLimit {
   /** Late in a run, one hard sample multiplies a tiny sum. Such sums do no harm. */
   private static final double MIN_GRADIENT = 0.1;
 
-  /** Times the first length. Three jumps just below the limit exceed it. */
-  private static final double SUSPICIOUS_GROWTH = 30;
-
   /**
    * Running statistics may change by this multiple of their norm, because variances grow with the
    * square of the weights.
@@ -45,115 +36,46 @@ final class LengthLimit {
   /** Euclidean norm; 0 while it is unknown. */
   private float usual;
 
-  /**
-   * The first length that counted; 0 before. It serves only the warning, so checkpoints lack it.
-   */
-  private double reference;
-
-  private int grownIn;
-  private long grownTimes;
-
   LengthLimit(TrainingPlan run) {
     this.run = run;
   }
 
   /**
-   * Takes the next aggregate, and returns whether the model must stay as it is.
+   * Takes the aggregate of the next training round, and returns whether the model must stay as it
+   * is.
    *
-   * @param model all parameters before the round
+   * @param model the norms of all parameters before the round
    */
-  boolean skips(int round, Values aggregate, Mask mask, float[] model) {
-    if (!run.skipsLongSums()
-        || RunDefinition.isInitialPruning(round)
-        || round >= run.trainingRounds()) {
+  boolean skips(int round, Norms aggregate, Norms model) {
+    if (!run.skipsLongSums()) {
       return false;
     }
-    Norms sum = Norms.of(aggregate.floats(), mask.spans());
-    Norms size =
-        Norms.of(
-            model,
-            run.layout().tensors().stream()
-                .map(t -> new Mask.Span(t, t.offset(), t.size()))
-                .toList());
+    double length = aggregate.learned().norm();
+    double size = model.learned().norm();
     LocalTraining training = run.definition().getTraining();
     double path = training.getLearningRate() * training.getLocalSteps();
     boolean isTrusted = training.getLongSums() == LongSums.SKIP_LATER && usual == 0;
-    // An own loop may warm up, or restart its schedule. So a sum may always be as long as the
-    // model.
-    // The second sum may be longer still, because a warm-up often starts at a rate near 0.
+    // An own loop may warm up, or restart its schedule, so a sum may always be as long as the
+    // model. The second sum may be longer still, because a warm-up often starts at a rate near 0.
     boolean isOwnLoop = run.allowsOwnLoops();
-    double least = isOwnLoop ? size.learned / MAX : MIN_GRADIENT * path;
-    double expected =
-        usual == 0 ? path : Math.max(usual, isOwnLoop && round == 1 ? size.learned : least);
+    double least = isOwnLoop ? size / MAX : MIN_GRADIENT * path;
+    double expected = usual == 0 ? path : Math.max(usual, isOwnLoop && round == 1 ? size : least);
     // The second limit also grows with the expected length, so that it doubles after a skip.
     boolean skips =
         !isTrusted
-            && (sum.learned > MAX * expected
-                || sum.statistics * least > MAX_STATISTICS * (size.statistics + 1) * expected);
-    usual = (float) (skips ? 2 * expected : Math.max(sum.learned, FADING * usual));
-    if (!skips && sum.learned > 0) {
-      watchGrowth(round, Math.max(sum.learned, least));
-    }
+            && (length > MAX * expected
+                || aggregate.statistics().norm() * least
+                    > MAX_STATISTICS * (model.statistics().norm() + 1) * expected);
+    // Many networks start on a plateau, so a tiny first sum must not replace the estimate at once.
+    // A sum of zeros, as in a dropped round, says nothing about the next one.
+    double before = usual == 0 && length > 0 && !isOwnLoop ? path : usual;
+    usual = (float) (skips ? 2 * expected : Math.max(length, FADING * before));
     if (run.newMaskAfter(round) && !isOwnLoop) {
       // With a new mask after every round, trusting each mask's first sum would trust all of them.
       boolean staysOn = training.getLongSums() == LongSums.SKIP || run.decisions().every() == 1;
       usual = staysOn ? (float) Math.max(usual, path) : 0;
-      reference = Math.max(reference, path); // pruning makes honest gradients large again
     }
     return skips;
-  }
-
-  /**
-   * The Euclidean norms of a vector's two parts. Large running statistics must not hide a bad
-   * update.
-   */
-  private record Norms(double learned, double statistics) {
-    static Norms of(float[] values, List<Mask.Span> spans) {
-      return new Norms(norm(values, spans, true), norm(values, spans, false));
-    }
-
-    private static double norm(float[] values, List<Mask.Span> spans, boolean isLearned) {
-      double squares = 0;
-      for (Mask.Span span : spans) {
-        if (span.tensor().role().learned() == isLearned) {
-          for (int i = span.from(); i < span.to(); i++) {
-            squares += (double) values[i] * values[i];
-          }
-        }
-      }
-      return Math.sqrt(squares);
-    }
-  }
-
-  private void watchGrowth(int round, double length) {
-    if (reference == 0) {
-      reference = length;
-    } else if (grownTimes == 0 && length > SUSPICIOUS_GROWTH * reference) {
-      grownIn = round;
-      grownTimes = Math.round(length / reference);
-    }
-  }
-
-  /** Names the first sum that counted although it was far longer than those at the start. */
-  Optional<Diagnostic> warning() {
-    return grownTimes == 0
-        ? Optional.empty()
-        : Optional.of(
-            Diagnostic.warning(
-                "growing-sums",
-                "The sum of round %d is %d times as long as the first ones: somebody may send wrong updates.",
-                grownIn,
-                grownTimes));
-  }
-
-  ModelFold.Growth growth() {
-    return new ModelFold.Growth(reference, grownIn, grownTimes);
-  }
-
-  void restoreGrowth(ModelFold.Growth growth) {
-    reference = growth.reference();
-    grownIn = growth.round();
-    grownTimes = growth.times();
   }
 
   /** Appends what it remembers to the checkpoint that a round starts from. */

@@ -1,6 +1,5 @@
 package io.coppice.run.model;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.DeltaOrder;
 import io.coppice.protocol.LogTensors;
@@ -150,29 +149,6 @@ public final class ModelFold {
     return limit.checkpoint(nextRound, server.checkpoint(parameters, mask));
   }
 
-  /** A sentence if the sums have grown suspiciously since the fold began, without being skipped. */
-  public Optional<Diagnostic> growingSums() {
-    return limit.warning();
-  }
-
-  /**
-   * The state behind {@link #growingSums}, which checkpoints lack.
-   *
-   * @param reference the length of the first sum that counted; 0 before
-   * @param round the first round whose sum was suspiciously long
-   * @param times how much longer that sum was; 0 if there is none
-   */
-  public record Growth(double reference, int round, long times) {}
-
-  public Growth growth() {
-    return limit.growth();
-  }
-
-  /** Continues the {@link #growth} of an earlier fold. */
-  public void restoreGrowth(Growth growth) {
-    limit.restoreGrowth(growth);
-  }
-
   /**
    * The validation score that follows from the round that was folded last; empty if that round has
    * no validation sums. It needs {@link FoldDetail#DECISIONS}.
@@ -318,7 +294,8 @@ public final class ModelFold {
             : new Values.Mean(DeltaOrder.fromLog(run, mask, aggregate.join()));
     boolean decides = detail == FoldDetail.DECISIONS && run.decisions().contains(nextRound);
 
-    boolean skips = limit.skips(nextRound, values, mask, parameters);
+    RoundNorms norms = measure(values);
+    boolean skips = norms != null && limit.skips(nextRound, norms.mean(), norms.model());
     float[] delta = decides ? new float[parameters.length] : null;
     if (decides && round.getDropped() != null) {
       delta = mask.appliedTo(parameters); // without a sum, policies keep the largest weights
@@ -360,7 +337,19 @@ public final class ModelFold {
         proposed,
         cost,
         deltasDigest,
-        run.algorithm().solvesHead() && !skips ? values.longs() : null);
+        run.algorithm().solvesHead() && !skips ? values.longs() : null,
+        skips ? new RoundNorms(nextRound, Norms.ZERO, norms.model()) : norms);
+  }
+
+  /** Null unless the aggregate is the mean of a training round. */
+  private RoundNorms measure(Values aggregate) {
+    if (run.hasExactSums() || nextRound < 0 || nextRound >= run.trainingRounds()) {
+      return null;
+    }
+    return new RoundNorms(
+        nextRound,
+        Norms.ofUpdate(aggregate.floats(), mask),
+        Norms.ofModel(parameters, run.layout()));
   }
 
   /** The submissions of a round's contributors, with null for each that has not been read. */

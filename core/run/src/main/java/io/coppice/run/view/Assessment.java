@@ -43,7 +43,7 @@ public record Assessment(Level level, String text) {
     NO_GAIN,
     /** The earlier run was validated, but this one's result was not. */
     UNVALIDATED,
-    /** Sums were skipped. The tests, if any, show no harm. */
+    /** Several sums were skipped. The tests, if any, show no harm. */
     SKIPPED,
     /** The pruned model is clearly worse than a larger one was, or misses a class. */
     OVERPRUNED,
@@ -65,10 +65,16 @@ public record Assessment(Level level, String text) {
     if (rounds.isEmpty()) {
       return model;
     }
-    String text =
-        "Skipped %s with a far too large norm (round %s); somebody may be sending wrong updates. %s"
-            .formatted(Figures.count(rounds.size(), "sum"), Figures.list(rounds, 5), model.text);
-    return new Assessment(model.isWarning() ? model.level : Level.SKIPPED, text.strip());
+    if (rounds.size() == 1) {
+      return model.and(
+          Level.FINE,
+          "Round %s was skipped, because its sum was far longer than expected. A single skip is harmless."
+              .formatted(rounds.getFirst()));
+    }
+    return model.and(
+        Level.SKIPPED,
+        "Rounds %s were skipped, because their sums were far longer than expected. Check the learning rate, and that all partners scale their data alike."
+            .formatted(Figures.list(rounds, 5)));
   }
 
   private static Assessment withSize(RunView run, Assessment model) {

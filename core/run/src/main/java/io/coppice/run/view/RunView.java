@@ -83,6 +83,9 @@ public final class RunView implements AutoCloseable {
   public static final String CHOSEN_BY_SCORE =
       "The same test data chose the round, so expect a slightly lower score on new data.";
 
+  /** The reason in the ledger's entry that ends a run which {@link #isInterrupted}. */
+  public static final String WITHDRAWAL = "a partner was withdrawn";
+
   /**
    * A model counts as about as small as the last one if its density is at most this many times as
    * high.
@@ -678,6 +681,14 @@ public final class RunView implements AutoCloseable {
   /** When, by whom and why the run was finished before its last round; empty if it was not. */
   public Optional<RunStopped> earlyEnd() {
     return Optional.ofNullable(earlyEnd);
+  }
+
+  /**
+   * Whether the withdrawal of a partner has ended the run early, so that a new run continues it.
+   */
+  public boolean isInterrupted() {
+    return earlyEnd().filter(end -> end.getReason().equals(WITHDRAWAL)).isPresent()
+        && lastClosedRound() < run.lastRound();
   }
 
   /** The run's last event; empty before it. The last evaluation may come later, or never. */

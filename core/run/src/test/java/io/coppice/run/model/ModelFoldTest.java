@@ -2,7 +2,6 @@ package io.coppice.run.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.log.IgnoredRecord;
@@ -26,7 +25,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import net.jqwik.api.ForAll;
@@ -163,7 +161,6 @@ class ModelFoldTest {
     assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
-  /** The lengths and their verdicts are also those of test_long_sums.py. */
   @ParameterizedTest
   @CsvSource({
     "SKIP, PLAIN, x.x..xx.",
@@ -206,39 +203,6 @@ class ModelFoldTest {
           .isEqualTo(throughout.checkpoint());
     }
     assertThat(verdicts).hasToString(expected);
-  }
-
-  @ParameterizedTest
-  @CsvSource({
-    "1 4.9 24 117, round 3 is 117 times",
-    "1 100 100 100 100 100 100, round 6 is 100 times",
-    "0 0.01 0.3 0.9 100 2.7,"
-  })
-  void sumsThatCreepPastTheLimitCauseAWarning(String lengths, String warning) {
-    TrainingRun definition =
-        Definitions.run("run")
-            .setRounds(8)
-            .setTraining(Definitions.training(10, 10, 0.1, 1.0))
-            .build();
-    definition.getTraining().setLongSums(LongSums.SKIP);
-    TrainingPlan limited = TrainingPlan.of(definition, 0);
-    Mask all = Mask.full(limited.layout());
-    int values = all.activeParameters();
-    ModelFold fold = started(limited, all, 0, limited.initialParameters(), _ -> {});
-
-    for (String length : lengths.split(" ", -1)) {
-      int round = fold.nextRound();
-      float value = (float) (Double.parseDouble(length) / Math.sqrt(values));
-      fold.onClosed(TestRecords.closed(limited, round, 0, all));
-      TestRecords.aggregate(limited, ShardKind.DELTA, round, 0, values, value)
-          .forEach(fold::onAggregate);
-    }
-
-    assertThat(
-            fold.growingSums()
-                .map(Diagnostic::text)
-                .map(text -> text.replaceAll("The sum of | as long.*", "")))
-        .isEqualTo(Optional.ofNullable(warning));
   }
 
   private static ModelFold started(

@@ -591,6 +591,18 @@ public record ModelCard(
     return warnings;
   }
 
+  /** Adds the warning that another partner's updates may have ruined this model. */
+  public void suspect(Diagnostic why) {
+    warn(why).json.put("suspect", why.code());
+  }
+
+  /** The warning that was passed to {@link #suspect}, if any. */
+  public Optional<Diagnostic> suspicion() {
+    return warnings().stream()
+        .filter(warning -> warning.code().equals(json.path("suspect").asText()))
+        .findFirst();
+  }
+
   /** Warnings about rare classes with low recall, unless a threshold is set. */
   public List<Diagnostic> rareClasses() {
     if (json.has("thresholds")) {

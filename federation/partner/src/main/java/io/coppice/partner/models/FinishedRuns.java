@@ -146,11 +146,11 @@ final class FinishedRuns {
       SizeLimit sizeLimit = SizeLimit.of(run.definition());
       // A negative round means that the run's initial model was its best. The owner may have
       // rejected that model before, so offer it again only if the one in use exceeds the size or
-      // compute limit.
+      // compute limit. A suspect model counts as one in use, so that the reads stay the same.
       if (!run.algorithm().predictsAfter(run, round)
           || (round < 0
               && (KnownNetwork.hasPublicStart(run.definition())
-                  || (store.bestOf(series).isPresent()
+                  || ((store.bestOf(series).isPresent() || store.hasSuspect(series))
                       && store.bestBeyond(series, sizeLimit).isEmpty())))) {
         var _ = assess(view);
         sayNoGain(run);
@@ -227,8 +227,7 @@ final class FinishedRuns {
           run.id(), card.sizeLimit().options());
       return;
     }
-    replay.growingSums().ifPresent(card::warn);
-    replay.growingSums().ifPresent(warning -> say.accept(warning.about(run.id())));
+    new SuspectModels(home).doubt(log, run, round, replay.norms()).ifPresent(card::suspect);
     try {
       Origin origin = provenance.trace(run);
       String sums =
@@ -242,6 +241,7 @@ final class FinishedRuns {
       say.info(
           "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'.",
           name, e.getMessage());
+      card.suspicion().ifPresent(say);
     }
   }
 }

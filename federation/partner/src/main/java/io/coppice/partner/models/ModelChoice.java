@@ -52,6 +52,18 @@ record ModelChoice(
 
   /** Stores the model, puts it into use if it passes the checks, and returns its name. */
   String offer(ModelCard common) throws IOException {
+    return offer(common, Optional.empty());
+  }
+
+  /** Offers the model that waits for a sound export, if there is one, and the export is sound. */
+  void offerWaiting() throws IOException {
+    Optional<String> waiting = store.waitingIn(series);
+    if (waiting.isPresent() && damage().isEmpty()) {
+      offer(ModelCard.readWithKnown(store.file(waiting.get())), waiting);
+    }
+  }
+
+  private String offer(ModelCard common, Optional<String> storedAs) throws IOException {
     Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
     // Check the labels with the older model, because a malicious partner may have poisoned the new
@@ -63,11 +75,23 @@ record ModelChoice(
     if (canCompare) {
       test(common, own, isUnseen);
     }
-    Optional<String> objection = old.flatMap(card -> objection(card, common, canCompare));
+    common.suspicion().ifPresent(say);
+    Optional<String> objection =
+        common
+            .suspicion()
+            .map(_ -> "may be ruined")
+            .or(() -> old.flatMap(card -> objection(card, common, canCompare)));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))
               .map(_ -> "is clearly worse on the operator's test data");
+    }
+    // The run has trained on the damaged export, and its own tests may not show the harm.
+    boolean waits = !canCompare && best.isPresent() && damage().isPresent();
+    if (objection.isEmpty() && waits) {
+      objection =
+          Optional.of(
+              "may have learnt from damaged data. It is tested once you have corrected or accepted your export");
     }
     if (objection.isEmpty() && canCompare) {
       objection = judgeBias(common, best);
@@ -82,7 +106,10 @@ record ModelChoice(
     if (objection.isEmpty() && canCompare) {
       objection = best.flatMap(rival -> loss(common, rival));
     }
-    String name = store.add(series, common);
+    String name = storedAs.isPresent() ? storedAs.get() : store.add(series, common);
+    if (storedAs.isPresent()) {
+      common.writeBeside(store.file(name));
+    }
     if (isOutgrown) {
       // The old model no longer fits the device, so it is replaced however well it scores.
       Optional<String> price = objection.map(why -> ", although it " + why);
@@ -94,10 +121,18 @@ record ModelChoice(
                   .formatted(best.orElseThrow(), sizeLimit.options(), name, price.orElse(""))));
     }
     say.info(
-        objection.isPresent() && !isOutgrown
-            ? "Model %s stays, because %s %s. To switch anyway, run 'coppice model use %2$s'."
-                .formatted(best.orElseThrow(), name, objection.get())
-            : promote(name, isOutgrown));
+        objection.isEmpty() || isOutgrown
+            ? promote(name, isOutgrown)
+            : "%s, because %s %s. To switch anyway, run 'coppice model use %2$s'."
+                .formatted(
+                    best.map(kept -> "Model " + kept + " stays").orElse("No model is in use yet"),
+                    name,
+                    objection.get()));
+    if (waits) {
+      store.setWaiting(series, name);
+    } else if (objection.isEmpty() || isOutgrown || storedAs.isPresent()) {
+      store.stopWaiting(series);
+    }
     store.updateSharedCopy().ifPresent(say::info);
     common.roundingLoss().ifPresent(say);
     common.rareClasses().forEach(say);
@@ -139,6 +174,17 @@ record ModelChoice(
     }
   }
 
+  /** Why the partner's data look damaged, compared with its reference export. */
+  private Optional<String> damage() throws IOException {
+    try {
+      return new ExportCheck(store.home(), series)
+          .doubt(train, Optional.of(own).filter(_ -> isUnseen))
+          .map(ExportCheck.Doubt::text);
+    } catch (IllegalArgumentException e) {
+      return Optional.of("They no longer fit earlier models: " + e.getMessage());
+    }
+  }
+
   private Optional<String> doubt(TrainedModel judge, TrainedModel offered) throws IOException {
     try {
       if (new Predictions(offered, own).labelled().length == 0) {
@@ -146,9 +192,7 @@ record ModelChoice(
       }
       Optional<List<Integer>> pair = new Predictions(judge, own).swappedLabels();
       if (pair.isEmpty()) {
-        return new ExportCheck(store.home(), series)
-            .doubt(train, Optional.of(own).filter(_ -> isUnseen))
-            .map(found -> "they may be damaged. " + found.text());
+        return damage().map(why -> "they may be damaged. " + why);
       }
       List<Integer> two = pair.get();
       say.accept(

@@ -1,5 +1,6 @@
 package io.coppice.partner.models;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
@@ -46,6 +47,7 @@ public record ModelStore(PartnerHome home) {
   private static final String COMMON = "common.onnx";
   static final String ADAPTED = ".adapted";
   private static final String PERSONAL = "personal";
+  private static final String WAITING = "waiting/";
   private static final String SHARED = "share-path";
 
   private static final Set<PosixFilePermission> READABLE =
@@ -157,6 +159,22 @@ public record ModelStore(PartnerHome home) {
         "bases/" + origin(name).getFirst(), "The common model of a series.", Stream.of(name));
   }
 
+  /** The model that is to be tested as soon as the partner's data no longer look damaged. */
+  Optional<String> waitingIn(String series) {
+    return home.lines(WAITING + series).stream()
+        .filter(name -> Files.exists(file(name)))
+        .findFirst();
+  }
+
+  void setWaiting(String series, String name) {
+    home.subdirectory(WAITING);
+    home.write(WAITING + series, "The model that waits for a sound export.", Stream.of(name));
+  }
+
+  void stopWaiting(String series) throws IOException {
+    WholeFile.delete(home.file(WAITING + series));
+  }
+
   /**
    * The personal model that serves predictions for a series. Until it is rebuilt, it may derive
    * from an earlier base.
@@ -221,6 +239,22 @@ public record ModelStore(PartnerHome home) {
         .definition()
         .flatMap(digest -> Origin.read(home, digest))
         .isPresent();
+  }
+
+  /** Why a stored model may be ruined; empty if it is not suspect, or its owner has accepted it. */
+  public Optional<Diagnostic> suspicion(String name) {
+    ModelCard card = ModelCard.read(common(name));
+    return card.definition()
+        .filter(digest -> !new SuspectModels(home).isAccepted(digest, card.model().round()))
+        .flatMap(_ -> card.suspicion());
+  }
+
+  /** Whether a series has a stored model that was found suspect. */
+  boolean hasSuspect(String series) {
+    return entries("models")
+        .map(directory -> directory.getFileName().toString())
+        .filter(name -> origin(name).indexOf(series) == 0 && Files.exists(file(name)))
+        .anyMatch(name -> ModelCard.read(file(name)).suspicion().isPresent());
   }
 
   /**
@@ -395,7 +429,8 @@ public record ModelStore(PartnerHome home) {
 
   /**
    * Makes a model the current one at the owner's request, and its common model the base of its
-   * series. The model then counts as verified, so its retrainings may replace it.
+   * series. The model then counts as verified and no longer as suspect, so its retrainings may
+   * replace it.
    *
    * <p>Naming the model that is already the base also confirms that data which {@link ExportCheck}
    * has flagged as damaged are correct.
@@ -409,9 +444,16 @@ public record ModelStore(PartnerHome home) {
           "You have no model %s; choose a directory in %s.", name, home.file("models"));
     }
     String series = origin(name).getFirst();
-    Optional<String> definition = UserError.reading(() -> ModelCard.read(file(name))).definition();
-    boolean acceptsRows =
-        baseOf(series).equals(Optional.of(name)) && new ExportCheck(home, series).accept();
+    ModelCard card = UserError.reading(() -> ModelCard.read(file(name)));
+    Optional<String> definition = card.definition();
+    boolean isBase = baseOf(series).equals(Optional.of(name));
+    boolean acceptsRows = isBase && new ExportCheck(home, series).accept();
+    if (!isBase) {
+      stopWaiting(series);
+    }
+    if (card.suspicion().isPresent()) {
+      new SuspectModels(home).accept(definition.orElseThrow(), card.model().round());
+    }
     setBase(commonName(name));
     promote(name);
     link(home.file("current"), seriesLink(series));

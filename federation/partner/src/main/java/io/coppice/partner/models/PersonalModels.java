@@ -58,6 +58,9 @@ final class PersonalModels {
   /** The state that this process last handled for each series (a run and its retrainings). */
   private final Map<String, State> handled = new HashMap<>();
 
+  /** The state in which each series' waiting model was last offered. */
+  private final Map<String, State> offered = new HashMap<>();
+
   /** Whether replaced models may still be on disk. True at first, in case of an earlier crash. */
   private boolean needsCleanUp = true;
 
@@ -94,6 +97,7 @@ final class PersonalModels {
     try {
       List<Runnable> afterNewRows = new ArrayList<>();
       for (String series : store.series()) {
+        offerWaiting(series);
         store.baseOf(series).ifPresent(base -> plan(series, base, afterNewRows));
       }
       if (!afterNewRows.isEmpty() && throttle.isOpen()) {
@@ -111,6 +115,29 @@ final class PersonalModels {
         say.warning("outdated-model", "An outdated model cannot be replaced yet: %s", toldFailure);
       }
     }
+  }
+
+  /** Offers a model that was held back again, whenever the owner changes or accepts the export. */
+  private void offerWaiting(String series) throws IOException {
+    Optional<String> waiting = store.waitingIn(series);
+    Optional<Dataset> train = data.usable();
+    if (waiting.isEmpty() || train.isEmpty()) {
+      return;
+    }
+    State now = state(series, waiting.get(), data.version());
+    if (now.equals(offered.get(series))) {
+      return;
+    }
+    try {
+      TrainedModel model = OnnxFile.read(store.file(waiting.get()));
+      Optional<Dataset> test = data.test(model.data(), model.architecture().stack().input(), say);
+      new ModelChoice(store, series, train.get(), test.orElse(train.get()), test.isPresent(), say)
+          .offerWaiting();
+    } catch (IllegalArgumentException e) { // must not delay the erasure of rows
+      say.warning(
+          "unusable-model", "The model of %s cannot be used here: %s", now.base, e.getMessage());
+    }
+    offered.put(series, now);
   }
 
   private void plan(String series, String base, List<Runnable> afterNewRows) {

@@ -114,7 +114,7 @@ public record Provenance(PartnerHome home, EventLog log) {
   }
 
   /** A run and the ancestors that it claims, oldest first, as far as the Kafka log has them. */
-  private List<TrainingPlan> chain(TrainingPlan run) {
+  List<TrainingPlan> chain(TrainingPlan run) {
     Map<String, TrainingPlan> unseen = new HashMap<>();
     TrainingPlans.all(log).forEach(plan -> unseen.put(plan.id(), plan));
     return Stream.iterate(

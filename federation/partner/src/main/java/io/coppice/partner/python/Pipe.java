@@ -43,7 +43,7 @@ public final class Pipe {
   static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
-  private static final int PROTOCOL = 2;
+  private static final int PROTOCOL = 3;
   private static final int CHUNK_VALUES = 1 << 14;
 
   /** A message from the script: a JSON header, and any binary arrays. */
@@ -184,6 +184,11 @@ public final class Pipe {
 
   void sendWeights(String runId, float[] parameters) {
     send(message("weights").put("run", runId), FloatBuffer.wrap(parameters));
+  }
+
+  /** Takes the place of {@link #sendWeights} if they are suspect. The script raises the text. */
+  void holdBack(String why) {
+    send(message("suspect").put("text", PlainText.lines(why)));
   }
 
   /** Ends a task, and waits until the script names another one or ends this process. */

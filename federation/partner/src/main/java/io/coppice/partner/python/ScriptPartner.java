@@ -4,6 +4,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
+import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.run.TrainingPlan;
 import java.io.PrintWriter;
@@ -59,6 +60,11 @@ public final class ScriptPartner {
       pipe.askInBackground();
       out.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");
       node.awaitParameters(wanted, (run, weights) -> handOver(trainer.run(run), weights));
+    } catch (SuspectModelException e) {
+      String opened = "coppice.open(\"%s\", \"%s\")".formatted(home.directory(), e.runId());
+      pipe.holdBack(
+          "%s To test them, call %s.load(model). If they are good, call %2$s.accept(), or runs that continue from them stay suspect."
+              .formatted(e.getMessage(), opened));
     }
   }
 

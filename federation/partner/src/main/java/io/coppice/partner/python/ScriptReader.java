@@ -6,8 +6,10 @@ import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.Provenance;
+import io.coppice.partner.models.SuspectModels;
 import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
@@ -81,6 +83,7 @@ public final class ScriptReader {
         case "events" ->
             pipe.send(Pipe.message("events").putPOJO("events", wantedEvents(source, run)));
         case "load" -> pipe.sendWeights(run.id(), load(source, run));
+        case "accept" -> accept(run);
         case "evaluate" -> evaluate(run);
         default -> throw UserError.badInput("There is no task '%s'.", task.type());
       }
@@ -151,20 +154,35 @@ public final class ScriptReader {
 
   private float[] weights(EvidenceSource source, TrainingPlan run, int round)
       throws InterruptedException {
-    Optional<PartnerHome> home =
-        member
-            .map(joined -> new PartnerHome(joined.partner(), directory))
-            .filter(folder -> Files.exists(folder.keyFile()));
-    if (home.isPresent()) {
-      return VerifiedWeights.of(
-          new Provenance(home.get(), log.orElseThrow()),
-          run,
-          round,
-          note -> pipe.tell(note.toString(), note));
+    if (home().isPresent()) {
+      Notifier say = note -> pipe.tell(note.toString(), note);
+      VerifiedWeights weights =
+          VerifiedWeights.of(new Provenance(home().get(), log.orElseThrow()), run, round, say);
+      weights.doubt().ifPresent(say);
+      return weights.parameters();
     }
     RunModel model =
         Lineage.replay(source, run, round, Optional.empty(), Lineage.Updates.ALL, 1).model();
     return model.mask().appliedTo(model.parameters());
+  }
+
+  /** Empty for a bundle, and for the operator's directory. */
+  private Optional<PartnerHome> home() {
+    return member
+        .map(joined -> new PartnerHome(joined.partner(), directory))
+        .filter(folder -> Files.exists(folder.keyFile()));
+  }
+
+  private void accept(TrainingPlan run) {
+    PartnerHome home =
+        home()
+            .orElseThrow(
+                () ->
+                    UserError.badInput(
+                        "Only a partner can accept a model, but %s is no partner's directory.",
+                        directory));
+    new SuspectModels(home).accept(run.digest(), log.orElseThrow().state(run).lastClosedRound());
+    pipe.send(Pipe.message("accepted"));
   }
 
   private void evaluate(TrainingPlan run) {

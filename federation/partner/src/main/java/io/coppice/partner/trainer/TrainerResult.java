@@ -3,6 +3,7 @@ package io.coppice.partner.trainer;
 import io.coppice.agent.AgentService;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Notifier;
@@ -74,11 +75,14 @@ public final class TrainerResult {
 
   private final Parts partner;
   private final EventLog log;
-  private final Optional<String> wanted;
   private final BiConsumer<String, float[]> taker;
   private final Set<TrainingPlan> givenUp = new HashSet<>();
   private final Set<Diagnostic> told = new HashSet<>();
 
+  /** The run that the owner has named, or the one that continues it after a withdrawal. */
+  private Optional<String> wanted;
+
+  private boolean hasNamedEarlierRun;
   private Optional<Activity> lookedAt = Optional.empty();
   private long newsSeen = -1;
   private Instant lastLook = Instant.EPOCH;
@@ -86,14 +90,17 @@ public final class TrainerResult {
   /** Whether a run has ended, but its final event or pruning mask is not yet in the log. */
   private boolean awaitsRecords;
 
-  private Optional<float[]> weights = Optional.empty();
+  /** The outcome of the first run that has a model. */
+  private record Outcome(String runId, VerifiedWeights weights) {}
+
+  private Optional<Outcome> outcome = Optional.empty();
   private Optional<String> failure = Optional.empty();
 
   /**
    * Prepares to wait for one run.
    *
    * @param wanted the run's id; empty for whichever run finishes first
-   * @param taker receives the run's id and its verified final weights
+   * @param taker receives the run's id and its verified final weights, unless they are suspect
    */
   public TrainerResult(Parts partner, Optional<String> wanted, BiConsumer<String, float[]> taker) {
     this.partner = partner;
@@ -121,9 +128,14 @@ public final class TrainerResult {
    * Returns the final weights. Call it after {@link #look} has returned true.
    *
    * @throws UserError if the run gave this partner no verified weights
+   * @throws SuspectModelException if they may be ruined
    */
   public float[] weights() {
-    return weights.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
+    Outcome last = outcome.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
+    Failures.throwIf(
+        last.weights.doubt().map(Diagnostic::text),
+        why -> new SuspectModelException(last.runId, why));
+    return last.weights.parameters();
   }
 
   /**
@@ -137,7 +149,7 @@ public final class TrainerResult {
     List<String> refused = keeping.stream().filter(partner.keeper::refuses).sorted().toList();
     Activity now = new Activity(training, partner.agent.refusals(), keeping, refused);
     boolean watchesLog =
-        weights.isPresent()
+        outcome.isPresent()
             || failure.isPresent()
             || awaitsRecords
             || wanted.filter(id -> !training.contains(id)).isPresent();
@@ -154,13 +166,14 @@ public final class TrainerResult {
 
   private boolean isDone(List<TrainingPlan> runs) throws InterruptedException {
     runs.forEach(this::noteRefusal);
-    if (weights.isEmpty()) {
-      takeFirst(runs.stream().filter(run -> isCandidate(run) && !givenUp.contains(run)).toList());
+    if (outcome.isEmpty()) {
+      nameEarlierRun(runs);
+      takeFirst(runs);
     }
-    if (weights.isEmpty() && failure.isEmpty()) {
+    if (outcome.isEmpty() && failure.isEmpty()) {
       return false;
     }
-    if (weights.isPresent()) {
+    if (outcome.isPresent()) {
       // Report an earlier failure here, because it is thrown only if no run delivers weights.
       failure.ifPresent(this::sayOnce);
     }
@@ -209,11 +222,39 @@ public final class TrainerResult {
     failure = failure.or(() -> Optional.of(why));
   }
 
+  /** A script that was killed after its last round would otherwise wait without a word. */
+  private void nameEarlierRun(List<TrainingPlan> runs) {
+    if (wanted.isPresent() || hasNamedEarlierRun || runs.stream().anyMatch(this::isCandidate)) {
+      return;
+    }
+    String agent = Voucher.agentOf(partner.home.partner());
+    List<TrainingPlan> own =
+        runs.reversed().stream()
+            .filter(run -> run.algorithm().trainsNetwork())
+            .filter(
+                run ->
+                    run.definition().getTrustedKeys() == null || run.trustedKey(agent).isPresent())
+            .toList();
+    hasNamedEarlierRun = true;
+    for (TrainingPlan run : own) {
+      RunState state = log.state(run);
+      hasNamedEarlierRun &= state.isOver(); // it may end before the agent has joined it
+      if (state.isOver() && state.lastClosedRound() >= 0 && state.agents().containsKey(agent)) {
+        sayOnce(
+            "Your newest finished run is %s. If you still need its weights, pass run=\"%1$s\"."
+                .formatted(run.id()));
+        return;
+      }
+    }
+  }
+
   /**
    * Delivers the weights of the run that finished first. It uses the finish times in the log, so
    * that all partners pick the same run.
    */
-  private void takeFirst(List<TrainingPlan> candidates) throws InterruptedException {
+  private void takeFirst(List<TrainingPlan> runs) throws InterruptedException {
+    List<TrainingPlan> candidates =
+        runs.stream().filter(run -> isCandidate(run) && !givenUp.contains(run)).toList();
     List<TrainingPlan> over =
         TrainingPlans.among(
             log.states(candidates).stream().filter(RunState::isOver).map(RunState::run).toList());
@@ -226,17 +267,15 @@ public final class TrainerResult {
         sayOnce(VerifiedWeights.noModel(run).getMessage());
         continue;
       }
+      if (view.isInterrupted()) {
+        awaitSuccessor(run, runs);
+        continue;
+      }
       try {
-        Assessment assessment = Assessment.of(view);
-        if (assessment.isWarning()) {
-          sayOnce(
-              assessment
-                  .diagnostic()
-                  .orElseThrow()
-                  .about("Run " + run.id() + ", whose last model you get"));
-        }
         take(run, view.lastClosedRound());
-        PruningSavings.summary(view).ifPresent(this::sayOnce);
+        if (outcome.filter(last -> last.weights.doubt().isEmpty()).isPresent()) {
+          assess(view);
+        }
         return;
       } catch (Violation e) {
         giveUp(run, VerifiedWeights.unverified(run, e.getMessage()).getMessage());
@@ -244,6 +283,30 @@ public final class TrainerResult {
         giveUp(run, e.getMessage());
       }
     }
+  }
+
+  private void awaitSuccessor(TrainingPlan run, List<TrainingPlan> runs) {
+    sayOnce(
+        "Run %s was interrupted, because a partner was withdrawn. You get the weights of the run that continues it, once the operator has started that. If none comes, coppice.open loads the interrupted weights."
+            .formatted(run.id()));
+    Optional<TrainingPlan> next =
+        runs.stream().filter(other -> other.lineage(runs).indexOf(run.id()) == 1).findFirst();
+    if (wanted.isPresent() && next.isPresent()) {
+      wanted = Optional.of(next.get().id());
+      lookedAt = Optional.empty(); // that run may have ended, too
+    }
+  }
+
+  private void assess(RunView view) {
+    String run = "Run " + view.run().id();
+    Assessment assessment = Assessment.of(view);
+    if (assessment.isWarning()) {
+      sayOnce(assessment.diagnostic().orElseThrow().about(run + ", whose last model you get"));
+    } else if (assessment.level() == Assessment.Level.UNTESTED) {
+      sayOnce(
+          "Nobody has published a test of this model, so test it on your own data before you use it.");
+    }
+    PruningSavings.summary(view).ifPresent(this::sayOnce);
   }
 
   private void take(TrainingPlan run, int last) throws InterruptedException {
@@ -263,10 +326,13 @@ public final class TrainerResult {
     }
     awaitsRecords = !log.masks(run).containsKey(run.maskVersionIn(last + 1));
     if (!awaitsRecords) {
-      weights =
-          Optional.of(
-              VerifiedWeights.of(new Provenance(partner.home, log), run, last, partner.say));
-      taker.accept(run.id(), weights.get());
+      VerifiedWeights weights =
+          VerifiedWeights.of(new Provenance(partner.home, log), run, last, partner.say);
+      // A suspect model ends the wait like any other, so that nobody else can tell the difference.
+      outcome = Optional.of(new Outcome(run.id(), weights));
+      if (weights.doubt().isEmpty()) {
+        taker.accept(run.id(), weights.parameters());
+      }
     }
   }
 

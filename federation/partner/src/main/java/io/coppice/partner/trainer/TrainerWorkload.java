@@ -25,6 +25,7 @@ import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.RoundEvaluated;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
@@ -156,6 +157,11 @@ public final class TrainerWorkload implements Workload {
     @Override
     public int sampleCount() {
       return sampleCount;
+    }
+
+    @Override
+    public OptionalInt epoch() {
+      return OptionalInt.of(sampleCount);
     }
 
     @Override

@@ -1,35 +1,40 @@
 package io.coppice.partner.trainer;
 
 import io.coppice.audit.Lineage;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.partner.models.Provenance;
+import io.coppice.partner.models.SuspectModels;
 import io.coppice.run.TrainingPlan;
+import java.util.Optional;
 
 /**
- * Verifies the origin of a run's weights before a {@link Trainer}'s owner gets them, with the same
- * checks as for built-in models.
+ * The weights of a run for a {@link Trainer}'s owner, after the same checks as for built-in models.
+ *
+ * @param parameters flattened as described in {@link Trainer}; pruned ones are zero
+ * @param doubt why they may be ruined, although they are verified
  */
-public final class VerifiedWeights {
-  private VerifiedWeights() {}
+@SuppressWarnings("ArrayRecordComponent") // instances are never compared
+public record VerifiedWeights(float[] parameters, Optional<Diagnostic> doubt) {
 
   /**
-   * Returns the parameters after a round, as {@link Provenance#replay} verifies them. They are
-   * flattened as described in {@link Trainer}, and pruned ones are zero.
+   * Returns the weights after a round, as {@link Provenance#replay} verifies them.
    *
    * @throws UserError if the origin of the run's initial weights cannot be verified
    * @throws Violation if a record is wrong or missing
    */
-  public static float[] of(Provenance provenance, TrainingPlan run, int round, Notifier say)
+  public static VerifiedWeights of(Provenance provenance, TrainingPlan run, int round, Notifier say)
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
     }
     Lineage.Replay replay = provenance.replay(run, round);
     provenance.reliance(run).ifPresent(say::info);
-    replay.growingSums().ifPresent(warning -> say.accept(warning.about("Run " + run.id())));
-    return replay.model().mask().appliedTo(replay.model().parameters());
+    return new VerifiedWeights(
+        replay.model().mask().appliedTo(replay.model().parameters()),
+        new SuspectModels(provenance.home()).doubt(provenance.log(), run, round, replay.norms()));
   }
 
   public static UserError unverified(TrainingPlan run, String why) {

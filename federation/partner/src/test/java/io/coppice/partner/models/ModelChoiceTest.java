@@ -335,6 +335,29 @@ class ModelChoiceTest {
   }
 
   @Test
+  void aSuspectModelIsStoredButOnlyItsOwnerPutsItIntoUse() throws IOException {
+    choice("s").offer(suspect("s1"));
+    assertThat(store().hasCurrent()).isFalse();
+    assertThat(told).contains("Warning: It is odd.");
+
+    offer(model("s2", 110));
+    assertThat(offer(suspect("s3"))).isEqualTo("s2");
+    assertThat(told.getLast()).contains("s3 may be ruined", "model use s3");
+    assertThat(store().suspicion("s3")).isPresent();
+
+    store().use("s3");
+    assertThat(store().suspicion("s3")).isEmpty();
+    assertThat(store().suspicion("s1")).isPresent();
+  }
+
+  private static ModelCard suspect(String run) {
+    ModelCard card = model(run, 100);
+    card.json().put("definition", run.substring(1).repeat(64));
+    card.suspect(Diagnostic.warning("long-mean", "It is odd."));
+    return card;
+  }
+
+  @Test
   void aModelThatFailedValidationIsHeldBack() throws IOException {
     offer(model("s1", 100));
     ModelCard failed = model("s2", 100);

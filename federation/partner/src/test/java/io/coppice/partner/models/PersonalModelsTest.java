@@ -121,6 +121,10 @@ class PersonalModelsTest {
   }
 
   private static TrainedModel common(String run) {
+    return common(run, 1);
+  }
+
+  private static TrainedModel common(String run, float weight) {
     Architecture network = new Architecture("logistic", 2, 1, 1, 2);
     List<Feature> columns =
         Stream.of("a", "b")
@@ -134,7 +138,7 @@ class PersonalModelsTest {
         Loss.SOFTMAX_CROSS_ENTROPY,
         DataSpec.ofTable(Optional.of("label"), List.of("ill", "well"), columns),
         Mask.full(network.layout()),
-        new float[] {1, 0, -1, 0, 0, 0},
+        new float[] {weight, 0, -weight, 0, 0, 0},
         "",
         List.of());
   }
@@ -223,19 +227,47 @@ class PersonalModelsTest {
   }
 
   @Test
-  void aNewCommonModelIsNeitherTestedOnASuspectExportNorBlendedWithIt() throws IOException {
+  void aNewCommonModelWaitsUntilASuspectExportIsCorrected() throws IOException {
+    String sound = answering();
     export(0, 200, Export.RESET_LABELS);
     offer("s2");
     renew();
 
-    assertThat(store.current()).isEqualTo("s2");
-    assertThat(ModelCard.read(store.currentFile()).json().has("own")).isFalse();
-    assertThat(ModelCard.read(shared.resolve("model.onnx")).json().get("warnings")).isEmpty();
+    assertThat(answering()).isEqualTo(sound);
+    assertThat(ModelCard.read(store.file("s2")).json().has("own")).isFalse();
     assertThat(data.newest().size()).as("rows for runs").isEqualTo(200);
 
     export(0, 200, Export.SOUND);
+    restart();
     renew();
     assertThat(store.current()).isEqualTo("s2.adapted");
+    assertThat(ModelCard.read(store.file("s2")).json().has("own")).isTrue();
+  }
+
+  @Test
+  void aWaitingModelIsOfferedWhenTheOwnerAcceptsTheExport() throws IOException {
+    export(0, 200, Export.OTHER_UNIT);
+    offer("s2");
+    renew();
+    assertThat(store.baseOf("s")).contains("s1");
+
+    store.use("s1");
+    renew();
+
+    assertThat(store.baseOf("s")).contains("s2");
+  }
+
+  @Test
+  void aWaitingModelThatHasLearntTheDamageIsRejected() throws IOException {
+    export(0, 200, Export.SWAPPED_LABELS);
+    ModelCard swapped = ModelCard.of(common("s2", -1));
+    swapped.json().putObject("public");
+    new ModelChoice(store, "s", data.newest(), data.newest(), false, say).offer(swapped);
+    export(0, 200, Export.SOUND);
+    renew();
+
+    assertThat(store.current()).isEqualTo("s1.adapted");
+    assertThat(store.waitingIn("s")).isEmpty();
   }
 
   @ParameterizedTest

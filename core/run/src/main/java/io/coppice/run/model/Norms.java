@@ -1,0 +1,61 @@
+package io.coppice.run.model;
+
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
+import java.util.List;
+
+/**
+ * The Euclidean norms of a model or an update. The running statistics of batch normalisation have
+ * the scale of the data, so they are measured apart from the values that gradients change.
+ */
+public record Norms(Part learned, Part statistics) {
+
+  static final Norms ZERO = new Norms(new Part(0, ""), new Part(0, ""));
+
+  /**
+   * The norm of some tensors together.
+   *
+   * @param tensor the name of the tensor that adds most to the norm; empty if the norm is 0
+   */
+  public record Part(double norm, String tensor) {}
+
+  /**
+   * Measures an update, or a mean of updates.
+   *
+   * @param values one for each active parameter of the mask, in layout order
+   */
+  static Norms ofUpdate(float[] values, Mask mask) {
+    return of(values, mask.spans());
+  }
+
+  /** Measures all parameters of a model, in layout order, including the pruned ones. */
+  static Norms ofModel(float[] parameters, ParameterLayout layout) {
+    return of(
+        parameters,
+        layout.tensors().stream().map(t -> new Mask.Span(t, t.offset(), t.size())).toList());
+  }
+
+  private static Norms of(float[] values, List<Mask.Span> spans) {
+    return new Norms(part(values, spans, true), part(values, spans, false));
+  }
+
+  /** Adds the squares in layout order, because all readers of a run must get the same bits. */
+  private static Part part(float[] values, List<Mask.Span> spans, boolean isLearned) {
+    double squares = 0;
+    double largest = 0;
+    String tensor = "";
+    for (Mask.Span span : spans) {
+      if (span.tensor().role().learned() == isLearned) {
+        double before = squares;
+        for (int i = span.from(); i < span.to(); i++) {
+          squares += (double) values[i] * values[i];
+        }
+        if (squares - before > largest) {
+          largest = squares - before;
+          tensor = span.tensor().name();
+        }
+      }
+    }
+    return new Part(Math.sqrt(squares), tensor);
+  }
+}

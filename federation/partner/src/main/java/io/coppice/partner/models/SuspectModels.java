@@ -1,0 +1,186 @@
+package io.coppice.partner.models;
+
+import io.coppice.agent.AgentIdentity;
+import io.coppice.agent.Workload;
+import io.coppice.audit.Violation;
+import io.coppice.common.Diagnostic;
+import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerHome;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.Device;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.model.MeanCheck;
+import io.coppice.run.model.RoundNorms;
+import io.coppice.schemas.EarlierRound;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores each run's {@link MeanCheck} in the partner's directory, and says which models are
+ * suspect. A model is suspect from the first round with a far too long mean, and so are the models
+ * of runs that continue from it, until the data's owner accepts one. Thread-safe.
+ */
+/*
+ * Files are named after the digest of the run's definition, because run ids can repeat after a
+ * backup is restored.
+ */
+public record SuspectModels(PartnerHome home) {
+
+  private static final String DIRECTORY = "checks";
+  private static final String ACCEPTED = ".accepted";
+
+  /** Returns the same workload, but its checks are stored, and its warnings reach the owner. */
+  public Workload watching(Workload workload, Notifier say) {
+    return new Workload() {
+      @Override
+      public void checkNetwork(TrainingPlan run) {
+        workload.checkNetwork(run);
+      }
+
+      @Override
+      public Prepared prepare(EventLog log, TrainingPlan run, AgentIdentity agent, Device device)
+          throws InterruptedException {
+        return workload.prepare(log, run, agent, device);
+      }
+
+      @Override
+      public MeanCheck recall(TrainingPlan run) {
+        Optional<MeanCheck> stored = read(run);
+        if (stored.isEmpty()) {
+          say.accept(damage(run));
+        }
+        return stored.orElse(MeanCheck.NEW);
+      }
+
+      @Override
+      public void remember(TrainingPlan run, MeanCheck check) {
+        write(run, check);
+      }
+
+      @Override
+      public void warn(Diagnostic warning) {
+        say.accept(
+            warning.withRemedy(
+                "You still take part, but you will not use a model from this round or a later one. Consider telling the operator."));
+      }
+    };
+  }
+
+  /**
+   * Says why the model after a round is suspect; empty if it is not.
+   *
+   * @param norms of the run's rounds up to that one. They cover the rounds whose end the partner
+   *     has not seen, as after a crash
+   */
+  public Optional<Diagnostic> doubt(
+      EventLog log, TrainingPlan run, int round, List<RoundNorms> norms)
+      throws InterruptedException {
+    Provenance provenance = new Provenance(home, log);
+    List<TrainingPlan> chain = provenance.chain(run);
+    Optional<Diagnostic> doubt = Optional.empty();
+    for (int i = 0; i < chain.size() - 1; i++) {
+      TrainingPlan earlier = chain.get(i);
+      EarlierRound from = chain.get(i + 1).continuesFrom().orElseThrow();
+      doubt = after(earlier, from.getRound(), unseen(provenance, earlier, from.getRound()), doubt);
+    }
+    String inherited = "Run " + run.id() + " continues from a suspect model";
+    return after(run, round, norms, doubt.map(why -> why.about(inherited)));
+  }
+
+  /** Adds a run's rounds up to {@code last} to the doubt about the model that it began with. */
+  private Optional<Diagnostic> after(
+      TrainingPlan run, int last, List<RoundNorms> norms, Optional<Diagnostic> inherited) {
+    Optional<Integer> accepted = accepted(run.digest());
+    Optional<MeanCheck> stored = read(run);
+    if (stored.isEmpty()) {
+      return Optional.of(damage(run)).filter(_ -> !isAccepted(run.digest(), last));
+    }
+    MeanCheck check = stored.get();
+    for (RoundNorms round : norms) {
+      check = check.withMean(round);
+    }
+    if (!check.equals(stored.get())) {
+      write(run, check);
+    }
+    return check
+        .finding()
+        .filter(found -> found.round() <= last && found.round() > accepted.orElse(-1))
+        .map(found -> found.warning(run.id()))
+        .or(() -> inherited.filter(_ -> accepted.isEmpty()));
+  }
+
+  /** Replays an earlier run only if the partner has trained in a round without seeing its end. */
+  private List<RoundNorms> unseen(Provenance provenance, TrainingPlan run, int last)
+      throws InterruptedException {
+    if (read(run).orElse(MeanCheck.NEW).unjudged().keySet().stream()
+        .allMatch(round -> round > last)) {
+      return List.of();
+    }
+    try {
+      return provenance.replay(run, last).norms();
+    } catch (Violation | UnreadableLogException _) {
+      return List.of(); // it is archived or damaged, which the check of the model's origin reports
+    }
+  }
+
+  /**
+   * Ends the doubt about the model after a round, and about runs that continue from it.
+   *
+   * @param definition the digest of the run's definition
+   */
+  public void accept(String definition, int round) {
+    if (!isAccepted(definition, round)) {
+      home.subdirectory(DIRECTORY);
+      home.writeJson(file(definition) + ACCEPTED, round);
+    }
+  }
+
+  boolean isAccepted(String definition, int round) {
+    return accepted(definition).filter(last -> round <= last).isPresent();
+  }
+
+  private Optional<Integer> accepted(String definition) {
+    try {
+      return home.readJson(file(definition) + ACCEPTED, Integer.class, "");
+    } catch (DataFormatException | UserError _) {
+      return Optional.empty(); // the owner is warned again, and can accept the model again
+    }
+  }
+
+  /** Returns a new check if none is stored, and empty if its file is damaged. */
+  private Optional<MeanCheck> read(TrainingPlan run) {
+    try {
+      return home.readJson(file(run.digest()), MeanCheck.class, "")
+          .or(() -> Optional.of(MeanCheck.NEW));
+    } catch (DataFormatException | UserError _) {
+      return Optional.empty();
+    }
+  }
+
+  private Diagnostic damage(TrainingPlan run) {
+    return Diagnostic.warning(
+        "damaged-check",
+        "%s cannot be read, so a warning about run %s may be lost. Test its model before you use it.",
+        home.file(file(run.digest())),
+        run.id());
+  }
+
+  private void write(TrainingPlan run, MeanCheck check) {
+    synchronized (SuspectModels.class) { // concurrent writes would use the same temporary file
+      try {
+        home.subdirectory(DIRECTORY);
+        home.writeJson(file(run.digest()), check);
+      } catch (UserError e) { // a full disk must not stop the training
+        LoggerFactory.getLogger(SuspectModels.class).warn(e.getMessage());
+      }
+    }
+  }
+
+  private static String file(String definition) {
+    return DIRECTORY + "/" + definition;
+  }
+}

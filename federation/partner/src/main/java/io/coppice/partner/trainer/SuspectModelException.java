@@ -1,0 +1,21 @@
+package io.coppice.partner.trainer;
+
+/**
+ * A run has ended, but another partner's updates may have ruined its model, so the weights are held
+ * back. The partner can still take part in further runs.
+ */
+public final class SuspectModelException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final String runId;
+
+  SuspectModelException(String runId, String why) {
+    super("%s You therefore do not get the weights of run %s.".formatted(why, runId));
+    this.runId = runId;
+  }
+
+  /** The run whose weights are held back. */
+  public String runId() {
+    return runId;
+  }
+}
