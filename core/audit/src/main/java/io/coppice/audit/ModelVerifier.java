@@ -1,38 +1,18 @@
 package io.coppice.audit;
 
-import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
-import io.coppice.common.PlainText;
-import io.coppice.common.user.DataFormatException;
-import io.coppice.data.DataSpec;
-import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.ExportedFile;
-import io.coppice.learning.export.ExportedFile.Difference;
-import io.coppice.learning.export.OnnxFile;
-import io.coppice.learning.export.RoundedModel;
-import io.coppice.learning.export.TrainedModel;
-import io.coppice.learning.onnx.Precision;
+import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.RunModel;
-import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
-import io.coppice.run.view.PrivacyGuarantee;
-import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.EnumSet;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Stream;
 
-/**
- * Checks that an ONNX file is a model of a run. It exports the model that {@link RunVerifier} has
- * recomputed, in each form that Coppice writes, and compares the bytes.
- */
-public final class ModelVerifier {
+/** Checks that a file holds a model that a run has trained. Used once, by one thread. */
+public abstract sealed class ModelVerifier permits OnnxVerifier, WeightsVerifier {
 
   /** What the check has found. */
   public enum Status {
@@ -42,31 +22,42 @@ public final class ModelVerifier {
   }
 
   /**
+   * The result of the check.
+   *
    * @param round after which the model was taken; null unless the file is verified
    * @param reason for people, as a clause about the file
    * @param notProved for people: what the check leaves open about a verified file
    */
   public record Verdict(Status status, Integer round, String reason, List<String> notProved) {}
 
-  private final ExportedFile file;
-  private final TrainingPlan run;
-  private final String version = CoppiceVersion.read();
+  final TrainingPlan run;
 
-  /** The model of the round that the file names, before and after that round's pruning. */
-  private final List<RunModel> models = new ArrayList<>();
+  /** The parameters that the run began with; null until the first model is offered. */
+  private float[] initial;
 
-  public ModelVerifier(ExportedFile file, TrainingPlan run) {
-    this.file = file;
+  ModelVerifier(TrainingPlan run) {
     this.run = run;
   }
 
-  /** Takes each model from {@link RunVerifier#onModel}. */
-  public void offer(RunModel model) {
-    if (file.claim(OnnxFile.ROUND).equals(String.valueOf(model.round()))) {
-      models.addFirst(
-          new RunModel(model.round(), model.published(), model.mask(), model.parameters().clone()));
-    }
+  /** Checks an ONNX file that Coppice has exported. */
+  public static ModelVerifier of(ExportedFile file, TrainingPlan run) {
+    return new OnnxVerifier(file, run);
   }
+
+  /** Checks the weights that a script has written with {@code coppice.save}. */
+  public static ModelVerifier of(WeightsFile file, TrainingPlan run) {
+    return new WeightsVerifier(file, run);
+  }
+
+  /** Takes each model from {@link RunVerifier#onModel}, starting with the initial one. */
+  public final void offer(RunModel model) {
+    if (initial == null) {
+      initial = model.parameters();
+    }
+    take(model);
+  }
+
+  abstract void take(RunModel model);
 
   /**
    * Compares the file with the run.
@@ -74,43 +65,29 @@ public final class ModelVerifier {
    * @param result of the verifier that has offered the models, without a violation
    * @param all the runs of the log or bundle
    */
-  public Verdict verify(Verification result, List<TrainingPlan> all) throws IOException {
-    if (!run.hasLayers()) {
-      return failed(Status.UNCHECKED, "Coppice exports no ONNX file for a run of this kind");
-    }
-    if (file.claim(OnnxFile.RUN).isEmpty()) {
-      return failed(Status.DIFFERENT, "it lacks the metadata that Coppice writes");
-    }
-    if (!file.claim(OnnxFile.RUN).equals(run.id())) {
-      return failed(
-          Status.DIFFERENT, "it names run '%.80s', not '%s'", file.claim(OnnxFile.RUN), run.id());
-    }
-    if (!file.claim(OnnxFile.VERSION).equals(version)) {
-      return failed(
-          Status.UNCHECKED,
-          "it names Coppice '%.20s' as its exporter, so check it with that version instead of %s",
-          file.claim(OnnxFile.VERSION),
-          version);
-    }
-    if (file.isPersonal()) {
-      return failed(
-          Status.UNCHECKED,
-          "it is marked as a partner's personal model, which depends on data outside the log; check the run's common model instead");
-    }
-    if (models.isEmpty() || models.getFirst().round() > result.lastRound()) {
-      return failed(
-          result.finished() ? Status.DIFFERENT : Status.UNCHECKED,
-          "it names round '%.11s', but the verified rounds end with %d",
-          file.claim(OnnxFile.ROUND),
-          result.lastRound());
-    }
-    return compare(models.getFirst().round(), all);
-  }
+  public abstract Verdict verify(Verification result, List<TrainingPlan> all) throws IOException;
 
-  private Verdict compare(int round, List<TrainingPlan> all) throws IOException {
-    List<String> notProved = new ArrayList<>();
-    notProved.add("that this round is the best");
-    notProved.add("the files beside the model, such as its card with scores and thresholds");
+  /**
+   * The verdict on a file that holds this model.
+   *
+   * @param more what the check of this kind of file leaves open
+   */
+  final Verdict match(RunModel model, Verification result, List<String> more) {
+    // Compares the values, because rounds can close without changing them, as skipped ones do.
+    if (Arrays.equals(model.mask().gather(model.parameters()), model.mask().gather(initial))) {
+      return failed(
+          Status.UNCHECKED,
+          "it holds only the initial weights of run %s, %s",
+          run.id(),
+          run.continuesFrom()
+              .map(
+                  from ->
+                      "so check the model of run %s after %s instead"
+                          .formatted(from.getRun(), Figures.round(from.getRound())))
+              .orElse("which no agent has trained"));
+    }
+    List<String> notProved = new ArrayList<>(List.of("that this round is the best"));
+    notProved.addAll(more);
     if (!KnownNetwork.hasPublicStart(run.definition())) {
       notProved.add(
           run.continuesFrom()
@@ -119,78 +96,17 @@ public final class ModelVerifier {
                       "how run " + from.getRun() + " trained the initial weights; verify it, too")
               .orElse("what the initial weights had learned, because the operator supplied them"));
     }
-    String privacy = String.join(" ", PrivacyGuarantee.of(run, () -> all).ofModel());
-    if (run.hasDifferentialPrivacy()
-        && !all.stream().map(TrainingPlan::id).toList().containsAll(run.lineage(all))) {
-      privacy = file.claim(OnnxFile.PRIVACY);
-      notProved.add(
-          "the privacy guarantee in the file's metadata, because it counts earlier runs that are not here. The file claims: '%.1000s'"
-              .formatted(PlainText.line(privacy)));
-    }
-    if (!run.dataSpec().columns().isEmpty() && !file.preprocesses()) {
-      notProved.add("the preprocessing, because this file leaves it to its caller (--bare)");
-    }
-    String model =
-        round < run.firstRound()
-            ? "the initial model of run " + run.id()
-            : "the model of run %s after %s".formatted(run.id(), Figures.round(round));
-    return switch (smallestDifference(privacy)) {
-      case NONE -> new Verdict(Status.VERIFIED, round, "it is " + model, notProved);
-      case PREPROCESSING ->
-          failed(Status.DIFFERENT, "its class names or preprocessing differ from %s", model);
-      case GRAPH -> failed(Status.DIFFERENT, "its graph differs from %s", model);
-      case WEIGHTS -> failed(Status.DIFFERENT, "its weights differ from %s", model);
-      case METADATA -> failed(Status.DIFFERENT, "its metadata differ from %s", model);
-      case OTHER_BYTES ->
-          failed(Status.DIFFERENT, "its ONNX fields or their encoding differ from %s", model);
-    };
+    result.unprovedIdentities(model.round()).ifPresent(notProved::add);
+    return new Verdict(Status.VERIFIED, model.round(), "it is " + name(model.round()), notProved);
   }
 
-  private Difference smallestDifference(String privacy) throws IOException {
-    SizeLimit sizeLimit = SizeLimit.of(run.definition());
-    // Files state the class shares only after a run of statistics, which a bundle does not show.
-    DataSpec data = run.dataSpec();
-    List<DataSpec> specs =
-        Stream.of(data.with(data.classes(), List.of()), data).distinct().toList();
-    Set<Difference> found = EnumSet.noneOf(Difference.class);
-    for (RunModel model : models) {
-      for (DataSpec spec : specs) {
-        TrainedModel exact = TrainedModels.of(run, model, spec, privacy);
-        if (matches(exact, found)
-            || matchesCopy(sizeLimit.rounded(exact), found)
-            || matchesCopy(exact, found)) {
-          return Difference.NONE;
-        }
-      }
-    }
-    return Collections.max(found);
+  final String name(int round) {
+    return round < run.firstRound()
+        ? "the initial model of run " + run.id()
+        : "the model of run %s after %s".formatted(run.id(), Figures.round(round));
   }
 
-  /** Tries the packed and the float export, compact and in full size. Notes how each differs. */
-  private boolean matches(TrainedModel model, Set<Difference> found) {
-    TrainedModel stored =
-        file.claim(OnnxFile.PRECISION).equals(Precision.FLOAT32.name())
-            ? RoundedModel.of(model, Precision.FLOAT32)
-            : SizeLimit.of(run.definition()).rounded(model);
-    found.add(file.compareWith(CompactModel.of(stored), version));
-    found.add(file.compareWith(stored, version));
-    return found.contains(Difference.NONE);
-  }
-
-  /** Tries the exports that 'model export --model' makes from this model's file. */
-  private boolean matchesCopy(TrainedModel model, Set<Difference> found) throws IOException {
-    Path original = Files.createTempFile("coppice", ".onnx");
-    try {
-      OnnxFile.write(CompactModel.of(model), version, original);
-      return matches(OnnxFile.read(original), found);
-    } catch (DataFormatException _) {
-      return false; // the file of a diverged model cannot be read, so it has no copies
-    } finally {
-      Files.delete(original);
-    }
-  }
-
-  private static Verdict failed(Status status, String format, Object... arguments) {
+  static Verdict failed(Status status, String format, Object... arguments) {
     return new Verdict(status, null, format.formatted(arguments), List.of());
   }
 }

@@ -81,7 +81,10 @@ public final class RunVerifier {
   private boolean finished;
   private Optional<RunStopped> earlyEnd = Optional.empty();
   private String head = "";
-  private boolean sealFound;
+
+  /** Null until an entry has the digest of {@link Options#seal}. */
+  private Integer sealedRound;
+
   private Optional<String> pending = Optional.empty();
   private int withoutVerdict;
   private final List<RoundValidated> scores = new ArrayList<>();
@@ -139,6 +142,7 @@ public final class RunVerifier {
         finished,
         earlyEnd,
         head,
+        sealedRound,
         signedPast,
         link,
         outages.summary(),
@@ -628,11 +632,13 @@ public final class RunVerifier {
 
   private void reached(ByteBuffer digest) {
     head = Digests.hex(digest);
-    sealFound = sealFound || options.seal().filter(head::startsWith).isPresent();
+    if (options.seal().filter(head::startsWith).isPresent()) {
+      sealedRound = lastRound;
+    }
   }
 
   private void checkSeal() {
-    if (options.seal().isPresent() && !sealFound) {
+    if (options.seal().isPresent() && sealedRound == null) {
       throw missingInLedger(
           "No entry up to round %d has the digest %s; this is another log, or it was cut off.",
           lastRound, options.seal().get());

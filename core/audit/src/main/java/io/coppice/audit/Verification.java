@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunStopped;
 import java.util.List;
@@ -26,6 +27,7 @@ import java.util.Optional;
  * @param earlyEnd who has finished the run before its last round, and why; empty if nobody has
  * @param head digest of the last verified entry of the chain, in hexadecimal; of a finished run,
  *     its seal; empty if there is none
+ * @param sealedRound the last round that the given seal covers; null without a seal
  * @param signedPast how much of the run its agents have signed
  * @param link how far the link to an earlier run was checked; empty if there is none
  * @param outages which partners the sums lack, and which rounds were dropped
@@ -48,6 +50,7 @@ public record Verification(
     boolean finished,
     @JsonIgnore Optional<RunStopped> earlyEnd,
     String head,
+    Integer sealedRound,
     SignedPast signedPast,
     @JsonIgnore Optional<String> link,
     @JsonIgnore Optional<String> outages,
@@ -63,6 +66,18 @@ public record Verification(
   @JsonProperty
   public boolean holds() {
     return violation.isEmpty();
+  }
+
+  /**
+   * Says that the agents up to a round may be invented, as a clause that follows "Not proved".
+   * Empty if the given seal covers that round.
+   */
+  public Optional<String> unprovedIdentities(int round) {
+    return sealedRound != null && sealedRound >= round
+        ? Optional.empty()
+        : Optional.of(
+            "the agents' identities%s, because an operator can invent agents. To rule that out, get the run's seal from a partner, and pass it as --seal"
+                .formatted(sealedRound == null ? "" : " after " + Figures.round(sealedRound)));
   }
 
   /** The result for programs (docs/audit.md). */

@@ -16,6 +16,7 @@ import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.PreparationGraph;
+import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.training.Blend;
@@ -30,7 +31,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,6 +47,8 @@ class ModelVerifierTest {
 
   @TempDir private Path temporary;
   private final List<RunModel> models = new ArrayList<>();
+  private final List<RoundVerdict> rounds = new ArrayList<>();
+  private Optional<String> seal = Optional.empty();
   private Path file;
   private TrainingPlan run;
   private Verification result;
@@ -136,13 +142,62 @@ class ModelVerifierTest {
     assertThat(verdict().notProved()).anyMatch(what -> what.contains("the operator supplied them"));
   }
 
+  @Test
+  void initialWeightsAreNoTrainedModelEvenUnderALaterRound() throws Exception {
+    replay("magnitude");
+    RunModel initial = models.getFirst();
+    write(TrainedModels.of(run, initial, run.dataSpec(), ""));
+    assertFails(Status.UNCHECKED, "only the initial weights");
+
+    RunModel skipped = new RunModel(0, initial.published(), initial.mask(), initial.parameters());
+    models.subList(1, models.size()).clear();
+    models.add(skipped);
+    write(TrainedModels.of(run, skipped, run.dataSpec(), ""));
+    assertFails(Status.UNCHECKED, "only the initial weights");
+  }
+
+  @Test
+  void onlyASealThatCoversTheFileProvesTheAgents() throws Exception {
+    replay("magnitude");
+    write(packed);
+    assertThat(verdict().notProved()).anyMatch(what -> what.startsWith("the agents' identities,"));
+
+    seal = Optional.of(result.head());
+    replay("magnitude");
+    assertThat(verdict().notProved()).noneMatch(what -> what.contains("identities"));
+
+    seal = Optional.of(rounds.getFirst().digest());
+    replay("magnitude");
+    assertThat(verdict().notProved()).anyMatch(what -> what.contains("identities after round 0"));
+  }
+
+  @Test
+  void savedWeightsMustBeThoseOfATrainedRound() throws Exception {
+    replay("magnitude");
+    RunModel last = models.getLast();
+    float[] saved = last.mask().appliedTo(last.parameters());
+    assertThat(verdict(saved, Map.of()).round()).isEqualTo(result.lastRound());
+    assertThat(verdict(saved, Map.of("base", "00")).reason()).contains("frozen tensors differ");
+    assertThat(verdict(models.getFirst().parameters(), Map.of()).status())
+        .isEqualTo(Status.UNCHECKED);
+
+    saved[saved.length - 1] = Math.nextUp(saved[saved.length - 1]);
+    assertThat(verdict(saved, Map.of()).status()).isEqualTo(Status.DIFFERENT);
+  }
+
+  private Verdict verdict(float[] weights, Map<String, String> frozen) throws IOException {
+    WeightsFile saved = new WeightsFile(run.layout(), weights, new TreeMap<>(frozen));
+    return verdict(ModelVerifier.of(saved, run));
+  }
+
   private void replay(String bundle) throws Exception {
     file = temporary.resolve("model.onnx");
     models.clear();
     try (BundleEvidence evidence =
         BundleEvidence.open(ReleasedBundleTest.BUNDLES.resolve(bundle))) {
       run = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
-      RunVerifier verifier = new RunVerifier(evidence, run, RunVerifier.Options.all(), _ -> {});
+      var options = new RunVerifier.Options(OptionalInt.empty(), seal, 2);
+      RunVerifier verifier = new RunVerifier(evidence, run, options, rounds::add);
       verifier.onModel(models::add);
       result = verifier.verify();
     }
@@ -183,7 +238,10 @@ class ModelVerifierTest {
   }
 
   private Verdict verdict() throws IOException {
-    ModelVerifier verifier = new ModelVerifier(new ExportedFile(file), run);
+    return verdict(ModelVerifier.of(new ExportedFile(file), run));
+  }
+
+  private Verdict verdict(ModelVerifier verifier) throws IOException {
     models.forEach(verifier::offer);
     return verifier.verify(result, List.of(run));
   }

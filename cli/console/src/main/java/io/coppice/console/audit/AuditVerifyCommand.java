@@ -19,6 +19,7 @@ import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.learning.export.ExportedFile;
 import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -57,7 +58,7 @@ final class AuditVerifyCommand extends Subcommand {
   @Option(names = "--seal", paramLabel = "DIGEST")
   private String seal;
 
-  @Option(names = "--model", paramLabel = "FILE.onnx")
+  @Option(names = "--model", paramLabel = "FILE")
   private Path modelPath;
 
   @Option(names = "--quiet")
@@ -66,18 +67,32 @@ final class AuditVerifyCommand extends Subcommand {
   @Option(names = "--json")
   private boolean json;
 
-  private Optional<ExportedFile> modelFile;
+  private Optional<ExportedFile> modelFile = Optional.empty();
+  private Optional<WeightsFile> weightsFile = Optional.empty();
 
   @Override
   protected void execute() throws Exception {
     RunVerifier.Options options = options();
-    modelFile =
-        UserError.reading("--model", () -> Optional.ofNullable(modelPath).map(ExportedFile::new));
+    if (modelPath != null) {
+      readModel();
+    }
     try (EvidenceOption.Open open = evidence.open()) {
       List<FileFault> faults = faults(open);
       for (TrainingPlan run : runs(open)) {
         failed |= !verify(open.source(), run, options, faults);
       }
+    }
+  }
+
+  private void readModel() {
+    if (WeightsFile.isOne(modelPath)) {
+      weightsFile = Optional.of(UserError.reading("--model", () -> WeightsFile.read(modelPath)));
+    } else if (modelPath.toString().matches("(?i).*\\.(pt|pth|ckpt|bin|safetensors)")) {
+      throw UserError.badInput(
+          "--model: Coppice cannot read %s; load it into your network, and check the file that coppice.save(model, \"trained.npz\") writes.",
+          modelPath);
+    } else {
+      modelFile = Optional.of(UserError.reading("--model", () -> new ExportedFile(modelPath)));
     }
   }
 
@@ -104,9 +119,10 @@ final class AuditVerifyCommand extends Subcommand {
       return List.of(
           open.run(all.stream().anyMatch(run -> run.id().equals(claimed)) ? claimed : null));
     }
-    if (all.size() > 1 && (seal != null || toRound != null)) {
+    if (all.size() > 1 && (seal != null || toRound != null || weightsFile.isPresent())) {
       throw UserError.badInput(
-          "--seal and --to-round need the name of one run: %s.",
+          "%s the name of one run: %s.",
+          weightsFile.isPresent() ? "An .npz file needs" : "--seal and --to-round need",
           all.stream().map(TrainingPlan::id).collect(Collectors.joining(", ")));
     }
     return all;
@@ -115,7 +131,10 @@ final class AuditVerifyCommand extends Subcommand {
   private boolean verify(
       EvidenceSource source, TrainingPlan run, RunVerifier.Options options, List<FileFault> faults)
       throws InterruptedException, IOException {
-    Optional<ModelVerifier> model = modelFile.map(file -> new ModelVerifier(file, run));
+    Optional<ModelVerifier> model =
+        modelFile
+            .map(file -> ModelVerifier.of(file, run))
+            .or(() -> weightsFile.map(file -> ModelVerifier.of(file, run)));
     int last = toRound == null ? run.lastRound() : Math.min(toRound, run.lastRound());
     ArrayNode rounds = JSON.createArrayNode();
     long start = System.nanoTime();
@@ -272,7 +291,8 @@ final class AuditVerifyCommand extends Subcommand {
     if (result.earlyEnd().isPresent()) {
       String planned = Figures.count(run.lastRound() + 1, "round");
       String why = EventText.of(result.earlyEnd().get());
-      out.printf("The run ended after %d of %s: %s.%n", result.lastRound() + 1, planned, why);
+      out.printf(
+          "The run ended after %d of %s: %s.%n", Math.max(0, result.lastRound() + 1), planned, why);
     }
     if (!result.head().isEmpty()) {
       out.printf(
@@ -305,9 +325,7 @@ final class AuditVerifyCommand extends Subcommand {
             + Figures.round(signed.lastRound())
             + ". The rest is protected by the seal alone.");
     if (run.definition().getTrustedKeys() == null) {
-      out.println(
-          "Anybody could join (agents.trusted-keys). So somebody could have invented all"
-              + " agents; only the seal shows that.");
+      out.println("Anybody could join this run, because it has no agents.trusted-keys.");
     }
     if (signed.otherModels() > 0) {
       out.println(

@@ -107,6 +107,9 @@ public final class ResultCommand extends Subcommand {
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);
         explainWeights(view, best, proof);
+        out.printf(
+            "To prove that the weights of coppice.save(model, \"trained.npz\") are from this run:%n  %s%n",
+            audit(proof, verified, Path.of("trained.npz")));
         assess(view);
         return;
       }
@@ -139,9 +142,15 @@ public final class ResultCommand extends Subcommand {
       out.println(card.needs());
       PrecisionOption.loadingCost(CompactModel.of(card.model())).ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
-      out.printf(
-          "%s: the evidence for an auditor, who checks the model with:%n  %s audit verify --bundle %s --model %s%n",
-          proof, Shell.coppice(), Shell.quoted(proof), Shell.quoted(file));
+      if (model.round() < run.firstRound()) {
+        out.printf(
+            "%s: the evidence for an auditor. It cannot prove this model, because the run did not train it.%n",
+            proof);
+      } else {
+        out.printf(
+            "%s: the evidence for an auditor, who confirms the seal with a partner, and checks the model with:%n  %s%n",
+            proof, audit(proof, verified, file));
+      }
       out.printf("%s: its model card.%n", page);
       run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
       score.ifPresent(
