@@ -416,7 +416,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
       workload.remember(run, next);
     }
     if (means.finding().isEmpty()) {
-      next.finding().ifPresent(found -> workload.warn(found.warning(run.id())));
+      next.finding().ifPresent(found -> workload.warnOfMean(found.warning(run.id())));
     }
     means = next;
   }

@@ -49,8 +49,8 @@ public interface Workload {
    */
   default void remember(TrainingPlan run, MeanCheck check) {}
 
-  /** Tells the data's owner something that must stay on this machine. By default, it is logged. */
-  default void warn(Diagnostic warning) {
+  /** Tells only the data's owner that a mean was far too long. By default, it is logged. */
+  default void warnOfMean(Diagnostic warning) {
     LoggerFactory.getLogger(Workload.class).warn(warning.text());
   }
 

@@ -62,7 +62,7 @@ public record SuspectModels(PartnerHome home) {
       }
 
       @Override
-      public void warn(Diagnostic warning) {
+      public void warnOfMean(Diagnostic warning) {
         say.accept(
             warning.withRemedy(
                 "You still take part, but you will not use a model from this round or a later one. Consider telling the operator."));
