@@ -33,8 +33,9 @@ public record AgentData(
    * Divides the rows of {@code train} into training rows and validation rows.
    *
    * @param heldOut the validation rows, indexed by {@link Dataset#position}
-   * @param privately filters the preprocessed validation rows down to those that a private run
-   *     without differential privacy may use
+   * @param privately selects the preprocessed validation rows for a run with secure aggregation but
+   *     without noise. Such a run takes new rows only in groups, so that comparing its sums cannot
+   *     single out one person
    */
   public record Split(BitSet heldOut, UnaryOperator<Dataset> privately) {
 

@@ -44,8 +44,9 @@ public interface Algorithm {
   }
 
   /**
-   * Defaults that depend on earlier settings, each as {@code SETTING.otherwise(run -> ...)}. The
-   * definition that the function gets is filled in only up to that setting.
+   * Defaults that replace the general ones, each as {@code SETTING.otherwise(run -> ...)}. In that
+   * function, {@code run} has values only for the settings that are declared before {@code
+   * SETTING}.
    */
   default List<Setting<?>> dependentDefaults() {
     return List.of();
@@ -115,8 +116,8 @@ public interface Algorithm {
   }
 
   /**
-   * How many values for validation an agent appends to its upload in each round. The upload is what
-   * an update holds besides the change of the weights.
+   * How many validation statistics, such as errors on held-out rows, an agent sends with each
+   * update.
    */
   default int validationValues() {
     return 0;

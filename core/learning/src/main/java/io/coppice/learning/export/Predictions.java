@@ -65,7 +65,7 @@ public final class Predictions {
 
   private static final double MAX_BIAS_OF_CLASS = 0.1;
 
-  /** The fewest samples of a class from which its bias is judged. */
+  /** With fewer samples of a class, its mean probability is not compared with its frequency. */
   private static final int MIN_OF_CLASS = 5;
 
   /**
@@ -203,8 +203,8 @@ public final class Predictions {
   }
 
   /**
-   * Returns the biases that exceed their tolerance, perhaps by chance. This is calibration in the
-   * large (Van Calster et al., 2019).
+   * Returns the outputs whose mean prediction is further from the true mean than is harmless. It
+   * does not test significance. This is calibration in the large (Van Calster et al., 2019).
    */
   public List<Bias> biases() {
     int[] labelled = labelled();

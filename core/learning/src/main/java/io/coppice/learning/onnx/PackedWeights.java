@@ -85,7 +85,8 @@ public final class PackedWeights {
   }
 
   /**
-   * Replaces each weight tensor by its smallest form: floats, levels, or levels with a bitmap.
+   * Replaces each weight tensor by the smallest of three forms: floats, quantised integers, or the
+   * integers of only the unpruned weights with a bitmap of their positions.
    *
    * @param model changed in place. Its weights must be finite, and only the pruned ones may be 0
    * @param matrices the initialisers to pack, by name

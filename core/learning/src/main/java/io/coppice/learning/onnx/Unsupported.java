@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 final class Unsupported {
 
   /**
-   * The feature of a framework that an operator comes from.
+   * The layer or function, as of PyTorch, whose export produces an unsupported ONNX operator.
    *
    * @param instead the nearest supported alternative; empty if there is none
    */

@@ -84,7 +84,7 @@ public final class LinearDiscriminant implements Solver {
     return start(bias.size());
   }
 
-  /** Where the sums of a class begin. */
+  /** The index of a class's first entry in the vector that {@link #sums} returns. */
   private int start(int label) {
     return Gram.length(features) + label * (1 + 2 * features);
   }
@@ -342,7 +342,7 @@ public final class LinearDiscriminant implements Solver {
     return matrix;
   }
 
-  /** The indexes of the features whose weights are active for all classes. */
+  /** The indexes of the input features whose weight is not pruned for any class. */
   private int[] read(Mask mask) {
     BitSet bits = mask.bits(stack.layout().prunable().indexOf(weight));
     return IntStream.range(0, features)

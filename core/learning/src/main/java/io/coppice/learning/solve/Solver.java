@@ -21,10 +21,11 @@ public interface Solver {
   double[] sums(Dataset images, float[] parameters, Mask mask);
 
   /**
-   * The new parameters, with the same bits on every machine. Audits repeat this, so the result must
-   * never change.
+   * Computes new parameters from the statistics of all partners' images. Auditors repeat this and
+   * compare the bits, so the result must be the same on every machine.
    *
-   * @param before in layout order; not changed
+   * @param sums the total of the vectors that {@link #sums} has returned at each partner
+   * @param before all parameters as one flat vector, tensor after tensor; not changed
    * @throws ArithmeticException if no images can have these sums
    */
   float[] solve(double[] sums, float[] before, Mask mask);

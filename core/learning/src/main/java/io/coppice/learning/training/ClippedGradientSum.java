@@ -25,10 +25,11 @@ public record ClippedGradientSum(long[] numbers, int leftOut) {
   private static final double MARGIN = 1 - 1e-6;
 
   /**
-   * Creates a sum with ordinary clipping.
+   * Creates a sum that clips each record's gradient to an L2 norm of 1, as DP-SGD does.
    *
    * @param trainer must have a batch size of 1
-   * @param sensitivity the fixed-point value of norm 1, at most 2^30
+   * @param sensitivity the factor by which a clipped gradient is multiplied before it is rounded to
+   *     whole numbers; at most 2^30
    */
   public static ClippedGradientSum of(
       LocalTrainer trainer, Dataset data, float[] model, Mask mask, double sensitivity) {

@@ -323,7 +323,8 @@ public final class ModelFold {
     }
     if (run.validatesEachRound() && upload != null) {
       validation = Optional.of(ValidationSums.score(run, nextRound, upload));
-      upload = run.uploadsImportanceIn(nextRound) ? Arrays.copyOf(upload, run.importanceValues()) : null;
+      upload =
+          run.uploadsImportanceIn(nextRound) ? Arrays.copyOf(upload, run.importanceValues()) : null;
     } else {
       validation = server.validation(nextRound);
     }

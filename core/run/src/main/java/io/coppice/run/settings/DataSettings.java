@@ -158,8 +158,8 @@ public final class DataSettings {
   }
 
   /**
-   * The default value of each channel as text, so that descriptions of a run can tell whether it
-   * was changed.
+   * Repeats a default for each image channel, as the setting's text. A run's summary compares that
+   * text with the actual one, to list only the settings that the user has changed.
    */
   private static String everyChannel(TrainingRun run, double value) {
     return text(Collections.nCopies(run.getArchitecture().getInputShape().getFirst(), value));

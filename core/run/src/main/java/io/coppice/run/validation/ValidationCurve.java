@@ -42,8 +42,8 @@ public final class ValidationCurve {
   }
 
   /**
-   * Adds a score that the pruning service reports. It is unverified, and is ignored after {@link
-   * #prove}.
+   * Adds a score as the operator's server has published it. It could be forged, so it is ignored
+   * once {@link #prove} has supplied scores that were recomputed from the signed updates.
    */
   public void take(RoundValidated event) {
     if (run.holdsOut() && !isProven) {

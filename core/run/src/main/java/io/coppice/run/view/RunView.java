@@ -869,8 +869,8 @@ public final class RunView implements AutoCloseable {
   }
 
   /**
-   * The evaluation of the initial model, if it is a fair rival. Empty if the run's job was to make
-   * that model smaller.
+   * The test scores of the initial model, as a baseline for the trained one. Empty if the run was
+   * meant to shrink that model, because a lower score is then expected.
    */
   Optional<MetricsSummary> comparableStart() {
     if (firstVerdict().isEmpty() || run.firstRound() != 0 || !masks.containsKey(0)) {

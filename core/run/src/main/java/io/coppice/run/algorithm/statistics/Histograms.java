@@ -120,8 +120,9 @@ public final class Histograms extends SumAlgorithm {
   }
 
   /**
-   * Protects single rows instead of groups if the groups are not people, such as machines, and the
-   * training has no noise. With only a few groups, the noise would drown the counts.
+   * Returns the row indexes of each unit of differential privacy. Each row is a unit of its own if
+   * rows are grouped by something other than people, such as machines, and the training itself adds
+   * no noise. With only a few groups as units, the noise would drown the counts.
    */
   @Override
   protected int[][] units(TrainingPlan run, Dataset data) {
