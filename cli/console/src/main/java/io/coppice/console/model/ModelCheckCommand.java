@@ -16,6 +16,7 @@ import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.ReferenceCheck;
+import io.coppice.learning.onnx.VanishingSignal;
 import io.coppice.learning.solve.CuttableChannels;
 import io.coppice.learning.training.StepTime;
 import io.coppice.pruning.Obstacle;
@@ -104,6 +105,7 @@ final class ModelCheckCommand extends Subcommand {
         .forEach(out::println);
     out.println(cost(network));
     network.warnings().forEach(warning -> out.println("Note: " + warning));
+    VanishingSignal.in(stack, network.parameters()).ifPresent(out::println);
   }
 
   /** Sizes without the dimensions that only images have. */
