@@ -371,8 +371,18 @@ class RunViewTest {
   }
 
   private RunView play(TrainingPlan run, RunView earlier, Evaluation... evaluations) {
-    int first = earlier == null ? 0 : -1;
     RunState state = new RunState(run);
+    RunView view = unfinished(run, state, earlier, evaluations);
+    if (!state.isOver()) {
+      ledger(view, state, new RunStopped(state.round(), "", "", Instant.EPOCH, true));
+    }
+    ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
+    return view;
+  }
+
+  private RunView unfinished(
+      TrainingPlan run, RunState state, RunView earlier, Evaluation... evaluations) {
+    int first = earlier == null ? 0 : -1;
     RunView view = new RunView(serdes, run, null, () -> List.of(earlier.run(), run));
     ledger(view, state, new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
     for (String agent : List.of("a", "b")) {
@@ -392,10 +402,6 @@ class RunViewTest {
         mask = publish(view, round + 1, TestRecords.firstUnits(run, 10));
       }
     }
-    if (!state.isOver()) {
-      ledger(view, state, new RunStopped(state.round(), "", "", Instant.EPOCH, true));
-    }
-    ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
     return view;
   }
 
@@ -467,6 +473,26 @@ class RunViewTest {
 
   private String level(Evaluation... evaluations) {
     return Assessment.of(finished("run", null, evaluations)).level().name();
+  }
+
+  @Test
+  void aRunThatStillGuessesAfterAFifthOfItsRoundsSaysSo() {
+    Evaluation guess = right(50, 50, 0.7);
+    Evaluation good = right(90, 90, 0.3);
+
+    assertThat(ofTenRounds(guess, guess).diagnostic().orElseThrow().toString())
+        .startsWith("Warning: After 2 rounds, the model is still no better than guessing")
+        .contains("docs/improve.md");
+    assertThat(
+            List.of(ofTenRounds(guess), ofTenRounds(guess, guess, good), ofTenRounds(good, guess)))
+        .noneMatch(Assessment::isWarning);
+  }
+
+  private Assessment ofTenRounds(Evaluation... soFar) {
+    Architecture network = new Architecture("mlp", List.of(1, 4, 4), 2, null);
+    TrainingPlan run =
+        TrainingPlan.of(Definitions.run("run").setArchitecture(network).setRounds(10).build(), 42);
+    return Assessment.of(unfinished(run, new RunState(run), null, soFar));
   }
 
   @Test

@@ -31,7 +31,7 @@ public record Assessment(Level level, String text) {
   private static final Assessment FINE = new Assessment(Level.FINE, "");
 
   private static final String ADVICE =
-      " Check the settings and the partners' data. An audit only proves that the sums are right.";
+      " Check the settings and the partners' data (docs/improve.md). An audit only proves that the sums are right.";
 
   /** From good to bad. */
   public enum Level {
@@ -45,6 +45,8 @@ public record Assessment(Level level, String text) {
     UNVALIDATED,
     /** Several sums were skipped. The tests, if any, show no harm. */
     SKIPPED,
+    /** The run is still training, but no test has beaten guessing yet. */
+    STALLED,
     /** The pruned model is clearly worse than a larger one was, or misses a class. */
     OVERPRUNED,
     /** The run has ended before its model fitted the size limit. */
@@ -57,7 +59,10 @@ public record Assessment(Level level, String text) {
     USELESS
   }
 
-  /** Judges a run. Before its end, only skipped sums and outages are told. */
+  /**
+   * Judges a run. Before its end, it reports only skipped sums, outages, and a model that does not
+   * learn.
+   */
   public static Assessment of(RunView run) {
     Assessment model =
         withSize(run, ofModel(run)).and(Level.FINE, run.outages().summary().orElse(""));
@@ -87,10 +92,33 @@ public record Assessment(Level level, String text) {
     return new Assessment(Collections.max(List.of(model.level, Level.OVERSIZED)), text.strip());
   }
 
+  /**
+   * Warns of an unfinished run whose model has not beaten guessing on the test data, although a
+   * fifth of its rounds are tested. Empty for all other runs.
+   */
+  public static Optional<Assessment> stalled(RunView run) {
+    return run.newestVerdict()
+        .filter(last -> run.finished().isEmpty() && last.isGuessing(1))
+        .filter(last -> 5L * (last.round() + 1) >= run.run().lastRound() + 1)
+        .filter(_ -> hasAlwaysGuessed(run.testedRounds()))
+        .map(
+            last ->
+                new Assessment(
+                    Level.STALLED,
+                    "After %s, the model is still no better than guessing%s For what to try, see docs/improve.md."
+                        .formatted(Figures.count(last.round() + 1, "round"), figures(last))));
+  }
+
+  private static boolean hasAlwaysGuessed(List<RoundProgress> tested) {
+    return tested.stream()
+        .allMatch(round -> round.verdict().orElseThrow().isGuessing(tested.size()));
+  }
+
   private static Assessment ofModel(RunView run) {
-    if (run.finished().isEmpty()
-        || run.lastClosedRound() < 0
-        || !run.run().algorithm().trainsNetwork()) {
+    if (run.finished().isEmpty()) {
+      return stalled(run).orElse(FINE);
+    }
+    if (run.lastClosedRound() < 0 || !run.run().algorithm().trainsNetwork()) {
       return FINE;
     }
     Assessment tested = ofTests(run);

@@ -3,6 +3,7 @@ package io.coppice.page.terminal;
 import static io.coppice.common.Figures.clock;
 
 import io.coppice.common.PlainText;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.StatusLine;
@@ -57,6 +58,9 @@ public final class LiveDisplay implements RunDisplay {
       lines.add(line("slow round", RunStatus.of(view).next(), width));
     }
     StatusLine.of(view).forEach(line -> lines.add(line(line.label(), line.text(), width)));
+    if (Assessment.stalled(view).isPresent()) {
+      lines.add(line("warning", "still no better than guessing; see docs/improve.md", width));
+    }
     return lines;
   }
 

@@ -3,7 +3,9 @@ package io.coppice.page.terminal;
 import static io.coppice.common.Figures.clock;
 import static io.coppice.common.Figures.decimals;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.protocol.ledger.EventText;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
@@ -31,6 +33,7 @@ public final class PlainDisplay implements RunDisplay {
   private long printed = System.nanoTime();
   private boolean printedStart;
   private boolean printedWhyUnscored;
+  private boolean printedStall;
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
@@ -65,6 +68,11 @@ public final class PlainDisplay implements RunDisplay {
     if (!printedWhyUnscored && view.validation().whyUnscored().isPresent()) {
       printedWhyUnscored = true;
       say("%s", view.validation().whyUnscored().get());
+    }
+    Optional<Diagnostic> stall = Assessment.stalled(view).flatMap(Assessment::diagnostic);
+    if (!printedStall && stall.isPresent()) {
+      printedStall = true;
+      say("%s", stall.get());
     }
     showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
