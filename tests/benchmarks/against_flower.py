@@ -76,8 +76,13 @@ def laptop_figures(trial, run, traffic):
     }
 
 
+# The training of peers/flower_app.py. With other settings, the demo forgets its own pruning, so that is repeated.
+AS_IN_FLOWER = "--set training.server-optimiser=adam --set training.max-gradient-norm=0".split()
+DEMO_PRUNING = "--rounds 50 --max-density 0.25 --density 0.12 --set pruning.reconfigure-every=10".split()
+
+
 def our_laptop(trial):
-    run = trial.start(OURS, "demo", "--seed", trial.seed, "--report", "report.json")
+    run = trial.start(OURS, "demo", *AS_IN_FLOWER, *DEMO_PRUNING, "--seed", trial.seed, "--report", "report.json")
     run.finish()
     report = json.loads((trial.directory / "report.json").read_text())["final"]
     return laptop_figures(trial, run, report["bytesUp"] + report["bytesDown"])
@@ -117,7 +122,7 @@ def our_coalition(trial, options):
     partners = [join(f"{name}.invitation", "--data", trial.digits_of(name)) for name in PARTNERS]
     for partner in partners:
         partner.wait_for(r"Ready\.")
-    settings = [*options, "--model", "lenet5", "--rounds", trial.rounds, "--seed", trial.seed]
+    settings = [*options, *AS_IN_FLOWER, "--model", "lenet5", "--rounds", trial.rounds, "--seed", trial.seed]
     return coalition_figures(trial, trial.start(OURS, "run", "start", "--watch", *settings), wire, server, partners)
 
 

@@ -1,10 +1,10 @@
-"""Attacks the sums of three simulated partners, to compare short with long rounds. Needs PyTorch.
+"""Attacks the sums of three simulated partners, to compare ways of training. Needs PyTorch.
 
     python tests/benchmarks/attacked_sums.py NETWORK SAMPLES ROUNDSxSTEPS ...      such as: lenet 50 150x5 8x100
 
 NETWORK is lenet, batch-norm, or whole, whose first convolution covers the whole image. Each partner
 has SAMPLES digits, or images from the CIFAR-10 batch that the variable CIFAR names. The attacker
-reads every sum without rounding.
+reads every sum without rounding. The options choose the training; --help lists them.
 
 * exposed: the share of samples that a neuron's update shows by itself, in the first layer that sees
   a whole sample. With 'whole' these are the images, and otherwise their hidden features. Strangers
@@ -12,10 +12,10 @@ reads every sum without rounding.
 * AUC: how well the sums, or the final model alone, tell members from strangers. Guessing gives 0.5.
 """
 
+import argparse
 import gzip
 import os
 import pathlib
-import sys
 
 import numpy as np
 import torch
@@ -55,19 +55,37 @@ def build(network, side):
     return nn.Sequential(*blocks, nn.AdaptiveAvgPool2d(1), nn.Flatten()), nn.Sequential(nn.LazyLinear(10))
 
 
-def train_round(model, images, labels, samples, steps):
+def train_round(model, images, labels, options, steps, rate):
+    """Returns the mean of the partners' updates, and leaves the model unchanged."""
     start = {name: value.clone() for name, value in model.state_dict().items()}
     mean = dict.fromkeys(start, 0)
-    optimiser = torch.optim.SGD(model.parameters(), RATE)
+    optimiser = torch.optim.SGD(model.parameters(), rate)
     for partner in range(PARTNERS):
         model.train().load_state_dict(start)
-        for batch in partner * samples + torch.randint(samples, (steps, BATCH)):
+        for batch in partner * options.samples + torch.randint(options.samples, (steps, BATCH)):
             optimiser.zero_grad()
             functional.cross_entropy(model(images[batch]), labels[batch]).backward()
+            if options.clip:
+                nn.utils.clip_grad_norm_(model.parameters(), options.clip)
             optimiser.step()
-        mean = {name: mean[name] + value / PARTNERS for name, value in model.state_dict().items()}
-    model.eval().load_state_dict(mean)
-    return (mean["1.0.weight"] - start["1.0.weight"]).flatten(1)
+        mean = {name: mean[name] + (value - start[name]) / PARTNERS for name, value in model.state_dict().items()}
+    model.eval().load_state_dict(start)
+    return mean
+
+
+def server_step(model, mean, moments, options, fading):
+    """Applies a mean update as in docs/log-format.md. Running statistics always take the plain mean."""
+    steps = dict(mean)
+    for name, _ in model.named_parameters():
+        first, second = moments.get(name, (0, 0))
+        if options.server == "momentum":
+            first = options.momentum * first + mean[name]
+            steps[name] = mean[name] + options.momentum * fading * first
+        elif options.server == "adam":
+            first, second = 0.9 * first + 0.1 * mean[name], 0.99 * second + 0.01 * mean[name] ** 2
+            steps[name] = 0.03 * first / (second.sqrt() + 0.001)
+        moments[name] = first, second
+    model.load_state_dict({name: value + steps[name] for name, value in model.state_dict().items()})
 
 
 def directions(rows):
@@ -85,18 +103,21 @@ def auc(scores):
     return ((members[:, None] - strangers).sign().mean() + 1) / 2
 
 
-def attack(network, samples, rounds, steps):
-    torch.manual_seed(0)
+def attack(options, seed, rounds, steps):
+    torch.manual_seed(seed)
     images, labels = read()
-    body, head = model = nn.Sequential(*build(network, images.shape[-1])).eval()
-    members = torch.randperm(PARTNERS * samples)[:MOST_TARGETS]
+    body, head = model = nn.Sequential(*build(options.network, images.shape[-1])).eval()
+    members = torch.randperm(PARTNERS * options.samples)[:MOST_TARGETS]
     targets = torch.cat([members, -1 - torch.arange(len(members))])
     exposed, alignment = torch.zeros(len(targets), dtype=bool), torch.zeros(len(targets))
-    for _ in range(rounds):
+    moments = {}
+    for number in range(rounds):
         features = body(images[targets]).detach()
         outputs = head[0](features)
         (errors,) = torch.autograd.grad(functional.cross_entropy(head[1:](outputs), labels[targets]), outputs)
-        change = train_round(model, images, labels, samples, steps)
+        mean = train_round(model, images, labels, options, steps, RATE * options.decay**number)
+        server_step(model, mean, moments, options, min(1, 2 * (rounds - 1 - number) / rounds))
+        change = mean["1.0.weight"].flatten(1)
         exposed |= (directions(features.flatten(1)) @ directions(change).T).abs().amax(1) > SAME
         # A member's gradient is a part of the sum, so the two point the same way.
         shares = -(functional.normalize(errors.flatten(1), eps=1e-30) @ change * whitened(features.flatten(1))).sum(1)
@@ -104,14 +125,28 @@ def attack(network, samples, rounds, steps):
     losses = functional.cross_entropy(model(images[targets]).double(), labels[targets], reduction="none")
     accuracy = (model(images[-2000:]).argmax(1) == labels[-2000:]).float().mean()
     own, chance = exposed.float().view(2, -1).mean(1)
-    print(f"{network}, {samples} samples, {rounds} x {steps}: accuracy {accuracy:.3f},"
-          f" exposed {own:.1%} (strangers {chance:.1%}),"
-          f" AUC {auc(alignment):.2f} (final model {auc(-losses):.2f})", flush=True)
+    return [figure.item() for figure in (accuracy, own, chance, auc(alignment), auc(-losses))]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("network", choices=["lenet", "batch-norm", "whole"])
+    parser.add_argument("samples", type=int)
+    parser.add_argument("schedules", nargs="+", metavar="ROUNDSxSTEPS")
+    parser.add_argument("--clip", type=float, default=0, help="clip each gradient to this norm")
+    parser.add_argument("--decay", type=float, default=1, help="multiplies the learning rate after each round")
+    parser.add_argument("--server", choices=["plain", "momentum", "adam"], default="plain")
+    parser.add_argument("--momentum", type=float, default=0.8, help="of --server momentum")
+    parser.add_argument("--seeds", type=int, default=1, help="print the means of so many trials")
+    options = parser.parse_args()
+    torch.set_flush_denormal(True)
+    for schedule in options.schedules:
+        trials = [attack(options, seed, *map(int, schedule.split("x"))) for seed in range(options.seeds)]
+        accuracy, own, chance, of_sums, of_model = np.mean(trials, 0)
+        print(f"{options.network}, {options.samples} samples, {schedule}: accuracy {accuracy:.3f},"
+              f" exposed {own:.1%} (strangers {chance:.1%}),"
+              f" AUC {of_sums:.3f} (final model {of_model:.3f})", flush=True)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 4 or sys.argv[1] not in ("lenet", "batch-norm", "whole"):
-        sys.exit(__doc__)
-    torch.set_flush_denormal(True)
-    for schedule in sys.argv[3:]:
-        attack(sys.argv[1], int(sys.argv[2]), *map(int, schedule.split("x")))
+    main()

@@ -69,6 +69,7 @@ def main(results):
         steps, optimiser = settings
         file = results / f"{name}-{steps}-{optimiser}-{seed}.json"
         options = CONTESTANTS[name].format(warm_rounds=warm_rounds.get(seed))
+        options += " --set training.max-gradient-norm=0"  # as in the published race
         options += f" --local-steps {steps} --set training.server-optimiser={optimiser} --seed {seed}"
         run = cached(file, lambda: follow(options, limit))
         warm_rounds.setdefault(seed, run["warm_rounds"])

@@ -39,7 +39,7 @@ class Client(NumPyClient):
 
 
 class Adam(FedAdam):
-    """Coppice's server optimiser. It evaluates after the same rounds as Coppice."""
+    """Coppice's server optimiser adam. It evaluates after the same rounds as Coppice."""
 
     def __init__(self, clients):
         super().__init__(

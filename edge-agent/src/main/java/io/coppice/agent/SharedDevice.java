@@ -42,9 +42,13 @@ public final class SharedDevice implements Device {
   /** How long the warm-up waits for the first round to be over. */
   private static final int PATIENCE_SECONDS = 5;
 
-  private record Shape(Architecture architecture, Loss loss, int batchSize) {
+  private record Shape(Architecture architecture, Loss loss, int batchSize, double maxNorm) {
     Shape(TrainingPlan run) {
-      this(run.architecture(), run.loss(), run.definition().getTraining().getBatchSize());
+      this(
+          run.architecture(),
+          run.loss(),
+          run.definition().getTraining().getBatchSize(),
+          run.definition().getTraining().getMaxGradientNorm());
     }
   }
 
@@ -143,7 +147,7 @@ public final class SharedDevice implements Device {
           LocalTrainer lent = idle(shape).poll();
           LocalTrainer trainer =
               lent == null
-                  ? new LocalTrainer(shape.architecture, shape.loss, shape.batchSize)
+                  ? new LocalTrainer(shape.architecture, shape.loss, shape.batchSize, shape.maxNorm)
                   : lent;
           try {
             return work.apply(trainer);

@@ -74,6 +74,7 @@ public final class Partners {
     List<Partner> partners = new ArrayList<>();
     known().forEach((name, key) -> partners.add(new Partner(name, key)));
     run.getTraining().setBatchSize(MIN_SAMPLES);
+    run.getTraining().setServerMomentum(0);
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);
     run.getTraining().setServerLearningRate(1);
     run.getEncoding().setDelta(TensorEncoding.INT32);

@@ -111,9 +111,12 @@ final class Workers {
             .setArchitecture(new Architecture("shallow", List.of(1, 3, 3), 3, null))
             .setCost(new CostCoefficients("test", 1.0, 2.0, List.of(3.0, 4.0), null));
     run.getPruning().setReconfigureEvery(2);
-    if (random.nextBoolean()) {
-      run.getTraining().setServerOptimiser(ServerOptimiser.ADAM);
+    ServerOptimiser[] optimisers = ServerOptimiser.values();
+    run.getTraining().setServerOptimiser(optimisers[random.nextInt(optimisers.length)]);
+    if (run.getTraining().getServerOptimiser() == ServerOptimiser.ADAM) {
       run.getTraining().setServerLearningRate(0.03);
+    } else if (run.getTraining().getServerOptimiser() == ServerOptimiser.MOMENTUM) {
+      run.getTraining().setServerMomentum(0.8);
     }
     switch (kind) {
       case PLAIN -> run.setEvaluation(new Evaluation(2, EvaluationMode.FEDERATED, 0));

@@ -29,7 +29,7 @@ final class ActivationLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
     Cores.forEachChannel(

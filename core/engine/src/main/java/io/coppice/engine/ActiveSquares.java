@@ -8,19 +8,13 @@ final class ActiveSquares {
   /** Null if there were no steps. */
   private float[] sums;
 
-  /** The sums, one per active weight, to be added to. */
-  float[] sums(int weights) {
-    if (sums == null) {
-      sums = new float[weights];
-    }
-    return sums;
-  }
-
   /** Adds the squares of a step. */
   void add(float[] gradient) {
-    float[] to = sums(gradient.length);
-    for (int k = 0; k < to.length; k++) {
-      to[k] += gradient[k] * gradient[k];
+    if (sums == null) {
+      sums = new float[gradient.length];
+    }
+    for (int k = 0; k < sums.length; k++) {
+      sums[k] += gradient[k] * gradient[k];
     }
   }
 

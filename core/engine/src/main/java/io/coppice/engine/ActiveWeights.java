@@ -34,8 +34,7 @@ final class ActiveWeights {
   }
 
   /** A step of SGD on the active weights. */
-  static void step(float[] values, float[] gradient, TrainingStep step) {
-    float rate = step.learningRate();
+  static void step(float[] values, float[] gradient, float rate) {
     for (int k = 0; k < values.length; k++) {
       values[k] -= rate * gradient[k];
     }

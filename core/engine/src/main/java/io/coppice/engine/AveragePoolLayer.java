@@ -67,7 +67,7 @@ final class AveragePoolLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
     int batch = to.batch();

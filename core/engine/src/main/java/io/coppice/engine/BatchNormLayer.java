@@ -98,11 +98,11 @@ final class BatchNormLayer extends NormLayer {
   }
 
   @Override
-  void backward(TrainingStep step) {
-    Cores.forEachChannel(in, c -> backward(c, step, kernels.get()));
+  void backward(Collect collect) {
+    Cores.forEachChannel(in, c -> backward(c, collect, kernels.get()));
   }
 
-  private void backward(int c, TrainingStep step, Kernels now) {
+  private void backward(int c, Collect collect, Kernels now) {
     FeatureMaps by = outGradient();
     double sum = sum(by, c, (_, q) -> now.sum(by.values(), q, piece));
     double product =
@@ -112,7 +112,7 @@ final class BatchNormLayer extends NormLayer {
     if (inGradient() != null) {
       inputGradient(c, sum / count(), product / count(), now);
     }
-    learn(c, (float) product, (float) sum, step);
+    setGradient(c, (float) product, (float) sum, collect);
   }
 
   /** Computes {@code factor * (gradient - meanGradient - normalised input * meanProduct)}. */

@@ -48,12 +48,12 @@ abstract class BranchingLayer extends Layer {
   }
 
   @Override
-  final void backward(TrainingStep step) {
+  final void backward(Collect collect) {
     for (int i = 0; i < branches.size(); i++) {
       FeatureMaps gradient = branches.get(i).outGradient();
       if (gradient != null) {
         split(i, gradient);
-        branches.get(i).backward(step);
+        branches.get(i).backward(collect);
       }
     }
     if (inGradient() != null) {

@@ -32,7 +32,7 @@ final class ClipLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     Kernels now = kernels.get();
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();

@@ -8,5 +8,14 @@ public enum Collect {
   GRADIENTS,
 
   /** The squares of every step's gradients. Those of pruned parameters may be missing. */
-  ACTIVE_SQUARES
+  ACTIVE_SQUARES;
+
+  /** What a gradient adds to the sums. */
+  float summand(float gradient) {
+    return switch (this) {
+      case NOTHING -> 0;
+      case GRADIENTS -> gradient;
+      case ACTIVE_SQUARES -> gradient * gradient;
+    };
+  }
 }

@@ -268,7 +268,7 @@ final class Convolution implements WeightComputation {
   }
 
   @Override
-  public void backward(TrainingStep step) {
+  public void backward(Collect collect) {
     if (layer.inGradient() != null) {
       if (fromPatches) {
         if (inputGradient == null) {
@@ -279,7 +279,7 @@ final class Convolution implements WeightComputation {
         correlateTransposed();
       }
     }
-    boolean sum = step.collect() == Collect.GRADIENTS;
+    boolean sum = collect == Collect.GRADIENTS;
     if (sum || fromPatches) {
       if (all == null) {
         all = newAllGradients();
@@ -289,11 +289,20 @@ final class Convolution implements WeightComputation {
     } else {
       weightGradients(taps, gradient);
     }
-    ActiveWeights.step(taps.values(), gradient, step);
-    changed = true;
-    if (step.collect() == Collect.ACTIVE_SQUARES) {
+    if (collect == Collect.ACTIVE_SQUARES) {
       squares.add(gradient);
     }
+  }
+
+  @Override
+  public double squaredGradientNorm() {
+    return layer.kernels().squaredNorm(gradient, 0, gradient.length);
+  }
+
+  @Override
+  public void step(float rate) {
+    ActiveWeights.step(taps.values(), gradient, rate);
+    changed = true;
   }
 
   private void weightGradients(Taps of, float[] target) {

@@ -13,7 +13,7 @@ final class CopyLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     inGradient().copyFrom(outGradient());
   }
 }

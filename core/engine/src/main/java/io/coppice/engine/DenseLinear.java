@@ -10,11 +10,12 @@ import java.util.stream.IntStream;
  * A linear layer with all its weights; pruned ones are zero.
  *
  * <p>A step of SGD adds each sample's input, times its output gradient, to the weights. The
- * gradient itself, which is as large as the weights, is never written.
+ * gradient itself, which is as large as the weights, is written only if its norm cannot be found
+ * more cheaply.
  */
 final class DenseLinear extends DenseWeights {
 
-  /** Rows that the backward pass takes at a time, so that it reads them from memory only once. */
+  /** Rows that a pass takes at a time, so that it reads them from memory only once. */
   private static final int BLOCK = 32;
 
   /** Columns of such a block, so that inputs and their gradients stay in the caches, too. */
@@ -27,6 +28,12 @@ final class DenseLinear extends DenseWeights {
 
   /** The squared gradients of all weights, summed over steps. Null if there were none. */
   private float[] squares;
+
+  /** Arranged like the weights. Null until needed. */
+  private float[] gradient;
+
+  /** Whether {@link #gradient} belongs to the last backward pass. */
+  private boolean hasGradient;
 
   /** Multiples of the batch. */
   private final int[] columnStarts;
@@ -80,11 +87,11 @@ final class DenseLinear extends DenseWeights {
   }
 
   @Override
-  public void backward(TrainingStep step) {
-    if (step.collect() != Collect.NOTHING) {
+  public void backward(Collect collect) {
+    if (collect != Collect.NOTHING) {
       allGradients.record(layer.in, layer.outGradient());
     }
-    if (step.collect() == Collect.ACTIVE_SQUARES) {
+    if (collect == Collect.ACTIVE_SQUARES) {
       if (squares == null) {
         squares = new float[rows * columns];
       }
@@ -92,41 +99,95 @@ final class DenseLinear extends DenseWeights {
     }
 
     layer.in.exportSamples(x, pitch);
-    for (int i = 0; i < x.length; i++) {
-      x[i] *= -step.learningRate();
-    }
-    Cores.split(
-        Math.ceilDiv(columns, WIDTH),
-        2 * layer.work(weights.length),
-        (from, to) -> stepColumns(from * WIDTH, Math.min(to * WIDTH, columns)));
+    hasGradient = false;
     if (xGradient != null) {
+      Cores.split(
+          Math.ceilDiv(columns, WIDTH),
+          layer.work(weights.length),
+          (from, to) -> inputGradient(from * WIDTH, Math.min(to * WIDTH, columns)));
       layer.inGradient().importSamples(xGradient, pitch);
       Arrays.fill(xGradient, 0f);
     }
   }
 
-  /** Computes the gradients of some inputs, and moves their weights. */
-  private void stepColumns(int from, int to) {
-    int samples = layer.in.samples();
-    float[] gradients = layer.outGradient().values();
-    Gradients bySample = new Gradients();
-    Gradients byRow = new Gradients();
-    for (int row = 0; row < rows; row += BLOCK) {
-      int count = Math.min(BLOCK, rows - row);
-      bySample.list(gradients, row * batch, samples, 1, count, batch);
-      byRow.list(gradients, row * batch, count, batch, samples, 1);
-      for (int column = from; column < to; column += WIDTH) {
-        int length = Math.min(WIDTH, to - column);
-        int block = row * pitch + column;
-        if (xGradient != null) {
-          bySample.addRuns(weights, block, xGradient, column, length);
-        }
-        byRow.addRuns(x, column, weights, block, length);
-      }
-      for (int i = row; i < row + count; i++) {
-        zeroPruned(i * pitch + from, to - from);
+  @Override
+  public double squaredGradientNorm() {
+    if (isFull() && (long) batch * (rows + columns) < weights.length) {
+      return normFromPairs();
+    }
+    if (gradient == null) {
+      gradient = new float[weights.length];
+    }
+    double[] norms = new double[Math.ceilDiv(rows, BLOCK)];
+    forEachBlock(
+        (from, to) -> {
+          Arrays.fill(gradient, from * pitch, to * pitch, 0f);
+          addProducts(gradient, from, to);
+          norms[from / BLOCK] =
+              layer.kernels().squaredNorm(gradient, from * pitch, (to - from) * pitch);
+        });
+    hasGradient = true;
+    return Arrays.stream(norms).sum();
+  }
+
+  /**
+   * The gradient is a sum of outer products {@code g x^T}, one per sample. So its squared norm is
+   * the sum of {@code (g . g') (x . x')} over all pairs of samples.
+   */
+  private double normFromPairs() {
+    Kernels now = layer.kernels();
+    float[] g = y; // the outputs have been copied already
+    layer.outGradient().exportSamples(g);
+    double sum = 0;
+    for (int a = 0; a < layer.in.samples(); a++) {
+      for (int b = 0; b <= a; b++) {
+        double outputs = now.centredDot(g, a * rows, 0, g, b * rows, 0, rows);
+        double inputs = now.centredDot(x, a * pitch, 0, x, b * pitch, 0, pitch);
+        sum += (a == b ? 1 : 2) * outputs * inputs;
       }
     }
+    return Math.max(0, sum);
+  }
+
+  @Override
+  public void step(float rate) {
+    if (hasGradient) {
+      descend(gradient, rate);
+      return;
+    }
+    for (int i = 0; i < x.length; i++) {
+      x[i] *= -rate;
+    }
+    forEachBlock((from, to) -> addProducts(weights, from, to));
+  }
+
+  private void forEachBlock(Cores.Part ofRows) {
+    Cores.forEach(
+        Math.ceilDiv(rows, BLOCK),
+        layer.work(weights.length),
+        block -> ofRows.compute(block * BLOCK, Math.min(rows, (block + 1) * BLOCK)));
+  }
+
+  private void inputGradient(int from, int to) {
+    Gradients bySample = new Gradients();
+    for (int row = 0; row < rows; row += BLOCK) {
+      int count = Math.min(BLOCK, rows - row);
+      bySample.list(layer.outGradient().values(), row * batch, layer.in.samples(), 1, count, batch);
+      for (int column = from; column < to; column += WIDTH) {
+        bySample.addRuns(
+            weights, row * pitch + column, xGradient, column, Math.min(WIDTH, to - column));
+      }
+    }
+  }
+
+  /** Adds each sample's input times its output gradient to the active places of some rows. */
+  private void addProducts(float[] target, int from, int to) {
+    Gradients byRow = new Gradients();
+    byRow.list(layer.outGradient().values(), from * batch, to - from, batch, layer.in.samples(), 1);
+    for (int column = 0; column < columns; column += WIDTH) {
+      byRow.addRuns(x, column, target, from * pitch + column, Math.min(WIDTH, columns - column));
+    }
+    zeroPruned(target, from * pitch, (to - from) * pitch);
   }
 
   /** The output gradients of a block that are not zero. After a ReLU, most are zero. */

@@ -1,5 +1,6 @@
 package io.coppice.engine;
 
+import io.coppice.engine.kernels.Kernels;
 import java.util.BitSet;
 import java.util.function.IntConsumer;
 
@@ -43,11 +44,22 @@ abstract class DenseWeights implements WeightComputation {
     }
   }
 
-  /** Sets the pruned ones among some weights back to zero. */
-  final void zeroPruned(int from, int length) {
+  final boolean isFull() {
+    return isActive == null;
+  }
+
+  /** Sets the places of pruned weights to zero, in a run of values that are arranged like them. */
+  final void zeroPruned(float[] values, int from, int length) {
     if (isActive != null) {
-      layer.kernels().mask(weights, isActive, from, length);
+      layer.kernels().mask(values, isActive, from, length);
     }
+  }
+
+  /** A step of SGD with a gradient that is arranged like the weights, and zero for pruned ones. */
+  final void descend(float[] gradient, float rate) {
+    Kernels now = layer.kernels();
+    Cores.splitArray(
+        weights.length, (from, to) -> now.add(-rate, gradient, from, weights, from, to - from));
   }
 
   private void forEachRow(IntConsumer action) {
@@ -59,7 +71,7 @@ abstract class DenseWeights implements WeightComputation {
     forEachRow(
         row -> {
           System.arraycopy(parameters, offset + row * columns, weights, row * pitch, columns);
-          zeroPruned(row * pitch, columns);
+          zeroPruned(weights, row * pitch, columns);
         });
   }
 

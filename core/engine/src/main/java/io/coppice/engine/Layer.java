@@ -50,10 +50,18 @@ abstract class Layer {
   abstract void forward(boolean training);
 
   /**
-   * Computes the input gradient, if it is needed, and does the step. A layer that does not learn is
-   * only called if it has an {@link #inGradient}.
+   * Computes the gradients of the parameters, and that of the input if it is needed. A layer that
+   * does not learn is only called if it has an {@link #inGradient}.
    */
-  abstract void backward(TrainingStep step);
+  abstract void backward(Collect collect);
+
+  /** The sum of the active parameters' squared gradients in the last {@link #backward}. */
+  double squaredGradientNorm() {
+    return 0;
+  }
+
+  /** Moves each active parameter by {@code -rate} times its gradient, once per backward pass. */
+  void step(float rate) {}
 
   /** Takes the parameters of a model. Until the next call only steps of SGD change them. */
   void load(float[] parameters, Mask mask) {}

@@ -105,9 +105,9 @@ final class LayerChain {
     }
   }
 
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     for (int i = layers.size() - 1; i >= firstWithGradient; i--) {
-      layers.get(i).backward(step);
+      layers.get(i).backward(collect);
     }
   }
 }

@@ -40,7 +40,7 @@ final class MaxPool2Layer extends Layer {
 
   /** Rows and columns that fill no square keep the gradient zero. */
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     Kernels now = kernels.get();
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();

@@ -60,7 +60,7 @@ final class MaxPoolLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     FeatureMaps to = inGradient();
     FeatureMaps by = outGradient();
 

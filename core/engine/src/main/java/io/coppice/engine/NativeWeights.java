@@ -21,12 +21,16 @@ final class NativeWeights extends DenseWeights {
 
   private final MatrixView unfoldedGradient;
 
+  /** Null in a network that only infers. */
+  private final float[] gradient;
+
   /** What the steps have collected for each weight. Null if nothing. */
   private float[] sums;
 
   NativeWeights(WeightedLayer layer, Window window) {
     super(layer, window.weightsAnOutput(), window.weightsAnOutput());
     this.window = window;
+    this.gradient = layer.isTraining() ? new float[weights.length] : null;
     this.input = new ConvolutionInput(layer.in, window, window.strided());
     this.unfolded = input.unfolded(layer.out);
     FeatureMaps to = layer.inGradient();
@@ -51,7 +55,7 @@ final class NativeWeights extends DenseWeights {
   }
 
   @Override
-  public void backward(TrainingStep step) {
+  public void backward(Collect collect) {
     Kernels now = layer.kernels();
     if (inputGradient != null) {
       Arrays.fill(inputGradient.values(), 0f);
@@ -59,26 +63,36 @@ final class NativeWeights extends DenseWeights {
           .computeByRows(window.pixels(), unfoldedGradient.adder(now));
       inputGradient.write();
     }
-    if (step.collect() != Collect.NOTHING && sums == null) {
+    if (collect != Collect.NOTHING && sums == null) {
       sums = new float[weights.length];
     }
     weightGradient(layer, unfolded)
         .compute(
-            (row, column, gradient, length) ->
-                learn(row * columns + column, gradient, length, step, now));
+            (row, column, values, length) ->
+                take(row * columns + column, values, length, collect, now));
   }
 
-  private void learn(int from, float[] gradient, int length, TrainingStep step, Kernels now) {
-    now.add(-step.learningRate(), gradient, 0, weights, from, length);
-    zeroPruned(from, length);
-    if (step.collect() == Collect.ACTIVE_SQUARES) {
+  private void take(int from, float[] values, int length, Collect collect, Kernels now) {
+    System.arraycopy(values, 0, gradient, from, length);
+    zeroPruned(gradient, from, length);
+    if (collect == Collect.ACTIVE_SQUARES) {
       for (int i = 0; i < length; i++) {
-        gradient[i] *= gradient[i];
+        values[i] *= values[i];
       }
     }
-    if (step.collect() != Collect.NOTHING) {
-      now.add(1, gradient, 0, sums, from, length);
+    if (collect != Collect.NOTHING) {
+      now.add(1, values, 0, sums, from, length);
     }
+  }
+
+  @Override
+  public double squaredGradientNorm() {
+    return layer.kernels().squaredNorm(gradient, 0, gradient.length);
+  }
+
+  @Override
+  public void step(float rate) {
+    descend(gradient, rate);
   }
 
   @Override

@@ -29,6 +29,9 @@ public final class Network {
   /** Most samples over which the gradients of all parameters can be summed. */
   public static final int MAX_GRADIENT_SAMPLES = LinearGradients.MAX_SAMPLES;
 
+  /** The limit on a gradient's norm that turns clipping off. */
+  public static final double UNCLIPPED = 0;
+
   private final LayerStack stack;
   private final int batch;
   private final LayerChain layers;
@@ -185,9 +188,31 @@ public final class Network {
    *     samples would be summed
    */
   public void train(float[] logitGradient, float learningRate, Collect collect) {
+    train(logitGradient, learningRate, UNCLIPPED, collect);
+  }
+
+  /**
+   * Like {@link #train(float[], float, Collect)}, with gradient clipping (Pascanu et al., 2013).
+   * Running statistics neither count nor shrink, and gradients are collected before clipping.
+   *
+   * @param maxNorm the gradient of all active parameters is scaled down to this Euclidean norm if
+   *     it is longer; or {@link #UNCLIPPED}
+   */
+  public void train(float[] logitGradient, float learningRate, double maxNorm, Collect collect) {
     requireTraining();
     layers.outGradient().importSamples(logitGradient);
-    layers.backward(new TrainingStep(learningRate, collect));
+    layers.backward(collect);
+    double norm = maxNorm == UNCLIPPED ? 0 : gradientNorm();
+    float rate = norm > maxNorm ? (float) (learningRate * maxNorm / norm) : learningRate;
+    leaves.forEach(layer -> layer.step(rate));
+  }
+
+  private double gradientNorm() {
+    double squares = 0;
+    for (Layer layer : leaves) {
+      squares += layer.squaredGradientNorm();
+    }
+    return Math.sqrt(squares);
   }
 
   private void requireTraining() {

@@ -11,11 +11,13 @@ abstract class NormLayer extends Layer {
   private final float[][] tensors;
 
   private final int offset;
+  private final float[] scaleGradient;
+  private final float[] biasGradient;
 
   /** Sums of the gradients over the steps of a round. */
-  private final float[] scaleGradients;
+  private final float[] scaleSums;
 
-  private final float[] biasGradients;
+  private final float[] biasSums;
 
   /**
    * @param offset of the layer's first parameter
@@ -26,8 +28,10 @@ abstract class NormLayer extends Layer {
     super(in, out);
     this.offset = offset;
     this.tensors = new float[count][size];
-    this.scaleGradients = new float[size];
-    this.biasGradients = new float[size];
+    this.scaleGradient = new float[size];
+    this.biasGradient = new float[size];
+    this.scaleSums = new float[size];
+    this.biasSums = new float[size];
   }
 
   /** One of the tensors, to be read and changed in place. */
@@ -67,25 +71,40 @@ abstract class NormLayer extends Layer {
     return end;
   }
 
-  /** A step of SGD on one scale and its bias. */
-  final void learn(int index, float byScale, float byBias, TrainingStep step) {
-    tensors[0][index] -= step.learningRate() * byScale;
-    tensors[1][index] -= step.learningRate() * byBias;
-    scaleGradients[index] += step.summand(byScale);
-    biasGradients[index] += step.summand(byBias);
+  /** Takes the gradients of one scale and its bias. */
+  final void setGradient(int index, float byScale, float byBias, Collect collect) {
+    scaleGradient[index] = byScale;
+    biasGradient[index] = byBias;
+    scaleSums[index] += collect.summand(byScale);
+    biasSums[index] += collect.summand(byBias);
+  }
+
+  @Override
+  final double squaredGradientNorm() {
+    double sum = 0;
+    for (int i = 0; i < scaleGradient.length; i++) {
+      sum += scaleGradient[i] * scaleGradient[i] + biasGradient[i] * biasGradient[i];
+    }
+    return sum;
+  }
+
+  @Override
+  final void step(float rate) {
+    ActiveWeights.step(tensors[0], scaleGradient, rate);
+    ActiveWeights.step(tensors[1], biasGradient, rate);
   }
 
   @Override
   final void forgetGradients() {
-    Arrays.fill(scaleGradients, 0f);
-    Arrays.fill(biasGradients, 0f);
+    Arrays.fill(scaleSums, 0f);
+    Arrays.fill(biasSums, 0f);
   }
 
   /** Only scale and bias have gradients. */
   @Override
   final void addGradients(GradientTarget target) {
-    target.add(offset, scaleGradients);
-    target.add(offset + scaleGradients.length, biasGradients);
+    target.add(offset, scaleSums);
+    target.add(offset + scaleSums.length, biasSums);
     forgetGradients();
   }
 }

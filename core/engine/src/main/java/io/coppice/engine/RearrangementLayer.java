@@ -25,7 +25,7 @@ final class RearrangementLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     inGradient().clear();
     for (int i = 0; i < sources.length; i++) {
       if (sources[i] >= 0) {

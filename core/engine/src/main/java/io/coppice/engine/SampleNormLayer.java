@@ -99,7 +99,7 @@ final class SampleNormLayer extends NormLayer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     if (inGradient() != null) {
       inputGradient();
     }
@@ -117,7 +117,7 @@ final class SampleNormLayer extends NormLayer {
           product += gradient * normal(p, g, n);
         }
       }
-      learn(parameter, (float) product, (float) sum, step);
+      setGradient(parameter, (float) product, (float) sum, collect);
     }
   }
 

@@ -18,7 +18,7 @@ final class ScalingLayer extends Layer {
   }
 
   @Override
-  void backward(TrainingStep step) {
+  void backward(Collect collect) {
     scale(outGradient(), inGradient(), 0);
   }
 

@@ -18,6 +18,9 @@ final class SparseLinear implements WeightComputation {
 
   private SparseMatrix matrix;
 
+  /** In the order of the matrix's values. Null in a network that only infers. */
+  private float[] gradient;
+
   /**
    * @param allGradients sums up the gradients of all weights; null in a network that only infers
    */
@@ -37,6 +40,7 @@ final class SparseLinear implements WeightComputation {
         allGradients == null
             ? SparseMatrix.inOneBlock(rows, columns, all)
             : SparseMatrix.inBlocks(rows, columns, all, layer.in.batch());
+    gradient = allGradients == null ? null : new float[all.length];
   }
 
   @Override
@@ -77,20 +81,18 @@ final class SparseLinear implements WeightComputation {
   }
 
   @Override
-  public void backward(TrainingStep step) {
+  public void backward(Collect collect) {
     Kernels now = layer.kernels();
-    if (step.collect() == Collect.GRADIENTS) {
+    if (collect == Collect.GRADIENTS) {
       allGradients.record(layer.in, layer.outGradient());
     }
     float[] inGradient = layer.inGradient() == null ? null : layer.inGradient().values();
     if (inGradient != null) {
       Arrays.fill(inGradient, 0f);
     }
-    int weights = matrix.values().length;
-    float[] sums = step.collect() == Collect.ACTIVE_SQUARES ? squares.sums(weights) : null;
     Cores.split(
         matrix.blocks(),
-        2 * layer.work(weights),
+        2 * layer.work(gradient.length),
         (from, to) ->
             now.backward(
                 matrix,
@@ -98,9 +100,21 @@ final class SparseLinear implements WeightComputation {
                 layer.outGradient().values(),
                 inGradient,
                 layer.in.batch(),
-                step.learningRate(),
-                sums,
+                gradient,
                 new Range(from, to)));
+    if (collect == Collect.ACTIVE_SQUARES) {
+      squares.add(gradient);
+    }
+  }
+
+  @Override
+  public double squaredGradientNorm() {
+    return layer.kernels().squaredNorm(gradient, 0, gradient.length);
+  }
+
+  @Override
+  public void step(float rate) {
+    ActiveWeights.step(matrix.values(), gradient, rate);
   }
 
   @Override

@@ -98,7 +98,7 @@ public final class WarmUp {
     network.load(values, Mask.full(tiny.layout()));
     long start = CpuClock.nanos();
     network.forward(values, new float[BATCH * tiny.classes()]);
-    network.train(values, 0, Collect.GRADIENTS);
+    network.train(values, 0, /* maxNorm= */ 1, Collect.GRADIENTS);
     return CpuClock.nanos() - start;
   }
 }

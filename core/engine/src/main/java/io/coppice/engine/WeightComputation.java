@@ -25,7 +25,13 @@ interface WeightComputation {
   void forward(float[] bias);
 
   /** {@link Layer#backward} without the bias. */
-  void backward(TrainingStep step);
+  void backward(Collect collect);
+
+  /** As {@link Layer#squaredGradientNorm}, for the weight. */
+  double squaredGradientNorm();
+
+  /** As {@link Layer#step}, for the weight. */
+  void step(float rate);
 
   /** As {@link Layer#forgetGradients}, for the weight. */
   void forgetGradients();

@@ -30,9 +30,10 @@ abstract class WeightedLayer extends Layer {
   private final ParameterTensor biasTensor;
 
   private final float[] bias;
+  private final float[] biasGradient;
 
   /** Sum of the bias gradients over the steps of a round. */
-  private final float[] biasGradients;
+  private final float[] biasSums;
 
   private Mask mask;
   private WeightComputation computation;
@@ -51,7 +52,8 @@ abstract class WeightedLayer extends Layer {
     this.weight = builder.tensor(spec.name(), Role.WEIGHT);
     this.biasTensor = spec.bias() ? builder.tensor(spec.name(), Role.BIAS) : null;
     this.bias = new float[out.shape().channels()];
-    this.biasGradients = new float[bias.length];
+    this.biasGradient = new float[bias.length];
+    this.biasSums = new float[bias.length];
   }
 
   final String name() {
@@ -160,8 +162,8 @@ abstract class WeightedLayer extends Layer {
   }
 
   @Override
-  final void backward(TrainingStep step) {
-    computation.backward(step);
+  final void backward(Collect collect) {
+    computation.backward(collect);
     if (biasTensor == null) {
       return;
     }
@@ -173,9 +175,20 @@ abstract class WeightedLayer extends Layer {
           for (int y = 0; y < by.shape().height(); y++) {
             sum += kernels().sum(by.values(), by.row(c, y), by.runLength());
           }
-          bias[c] -= step.learningRate() * sum;
-          biasGradients[c] += step.summand(sum);
+          biasGradient[c] = sum;
+          biasSums[c] += collect.summand(sum);
         });
+  }
+
+  @Override
+  final double squaredGradientNorm() {
+    return computation.squaredGradientNorm() + kernels().squaredNorm(biasGradient, 0, bias.length);
+  }
+
+  @Override
+  final void step(float rate) {
+    computation.step(rate);
+    ActiveWeights.step(bias, biasGradient, rate);
   }
 
   @Override
@@ -183,14 +196,14 @@ abstract class WeightedLayer extends Layer {
     if (computation != null) {
       computation.forgetGradients();
     }
-    Arrays.fill(biasGradients, 0f);
+    Arrays.fill(biasSums, 0f);
   }
 
   @Override
   final void addGradients(GradientTarget target) {
     computation.addGradients(target, weight.offset());
     if (biasTensor != null) {
-      target.add(biasTensor.offset(), biasGradients);
+      target.add(biasTensor.offset(), biasSums);
     }
     forgetGradients();
   }

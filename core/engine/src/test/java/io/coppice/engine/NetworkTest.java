@@ -443,6 +443,8 @@ class NetworkTest {
       expectedEnd[i] -= 0.5 * gradient[i] * factors[i];
     }
 
+    double norm = Math.sqrt(Arrays.stream(activeSquares).sum() / 2);
+
     Consumer<Kernels> compare =
         kernels -> {
           for (KernelPolicy policy :
@@ -488,6 +490,15 @@ class NetworkTest {
             float[] nothing = new float[gradient.length];
             network.addGradients(new GradientTarget(nothing, false, 2));
             assertThat(nothing).containsOnly(0f);
+
+            // Clipping to a quarter undoes a fourfold rate, and a high limit changes nothing.
+            for (double limit : new double[] {0.25, 2}) {
+              network.load(parameters, mask);
+              network.forward(images, actual);
+              network.train(logitGradient, limit < 1 ? 2 : 0.5f, limit * norm, Collect.NOTHING);
+              network.store(end);
+              assertClose(by + ", step clipped to " + limit, end, expectedEnd);
+            }
 
             network.load(parameters, mask);
             network.forward(images, actual);

@@ -34,6 +34,7 @@ import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SEED;
 import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
+import static io.coppice.run.settings.Settings.SERVER_MOMENTUM;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.SHARE;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
@@ -106,7 +107,7 @@ public final class Continuation {
           PARTNERS,
           List.of(KEEPERS),
           SERVER_OPTIMISER,
-          List.of(SERVER_LEARNING_RATE),
+          List.of(SERVER_LEARNING_RATE, SERVER_MOMENTUM),
           LOCAL_STEPS,
           List.of(COST));
 
@@ -312,8 +313,8 @@ public final class Continuation {
     if (TrainingPlan.validatesEachRound(run) && !TableDefaults.continues(draft)) {
       dropped.add(ALGORITHM);
     }
-    if (!isCut(run) && FineTuning.hasNoOwnSteps(run)) {
-      FineTuning.DEFAULTS.forEach(choice -> dropped.add(choice.setting()));
+    if (!isCut(run) && FineTuning.isIn(run)) {
+      dropped.add(LEARNING_RATE);
     }
     // Compare the outcome instead of the user's setting, because an epsilon also enables secure
     // aggregation.

@@ -14,6 +14,7 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.VanishingSignal;
 import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.schemas.TrainingRun;
@@ -97,6 +98,16 @@ final class NetworkFile {
       }
     }
     return Math.abs(factor) < 0.1;
+  }
+
+  /** Warns if the initial weights of the user's network are too small for its depth. */
+  static Optional<Diagnostic> aboutInitialisation(RunDraft draft, TrainingRun run) {
+    return path(draft.given())
+        .map(_ -> run.getModel())
+        .flatMap(ImportedNetwork::layers)
+        .flatMap(
+            network ->
+                VanishingSignal.in(network.stack(), Pretrained.parameters(draft).orElseThrow()));
   }
 
   /** Says whether the zeros in the user's initial weights count as pruned; empty without any. */

@@ -5,10 +5,12 @@ import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
+import static io.coppice.run.settings.Settings.MAX_GRADIENT_NORM;
 import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
+import io.coppice.engine.Network;
 import io.coppice.run.Algorithm;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ServerOptimiser;
@@ -69,6 +71,7 @@ public enum Purpose {
       String paper = "as in the papers";
       draft.choose(LOCAL_STEPS, 5, paper);
       draft.choose(LEARNING_RATE_DECAY, 1.0, paper);
+      draft.choose(MAX_GRADIENT_NORM, Network.UNCLIPPED, paper);
       draft.choose(SERVER_OPTIMISER, ServerOptimiser.PLAIN, paper);
       draft.choose(EVALUATION_PATIENCE, 0, "all policies get the same rounds");
     }

@@ -110,7 +110,7 @@ public final class Recipe {
       choices.addAll(PruningDefaults.of(definition));
     }
     if (FineTuning.isIn(definition)) {
-      choices.addAll(FineTuning.DEFAULTS);
+      choices.add(FineTuning.RATE);
     }
     return choices;
   }

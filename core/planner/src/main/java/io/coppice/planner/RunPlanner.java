@@ -34,7 +34,6 @@ public final class RunPlanner {
           TableDefaults::choose,
           TrainingDefaults::choose,
           TrainingDefaults::chooseTiny,
-          TrainingDefaults::chooseForConv2,
           TrainingDefaults::chooseLongRounds,
           SizeLimitDefaults::choose,
           FineTuning::choose,
@@ -60,6 +59,7 @@ public final class RunPlanner {
     SizeLimitDefaults.check(draft, run);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
+    NetworkFile.aboutInitialisation(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
     PruningDefaults.sparserAlready(draft, run).ifPresent(draft::tell);

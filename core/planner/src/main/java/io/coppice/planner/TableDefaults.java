@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INPUT;
+import static io.coppice.run.settings.Settings.MAX_GRADIENT_NORM;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
@@ -34,6 +35,9 @@ final class TableDefaults {
     if (!draft.continues() && isTable(draft) && suit(draft)) {
       draft.choose(
           ALGORITHM, TrainingPlan.TABLE_ALGORITHM, "the partners validate the model of a table");
+    }
+    if (draft.validatesEachRound()) {
+      draft.forget(MAX_GRADIENT_NORM); // its large steps need clipping, even in a comparison
     }
     if (draft.validatesEachRound() && !draft.continues() && !given.has(DataSettings.COLUMNS)) {
       draft.propose(draft.proposed().withLinearInputs());

@@ -8,9 +8,7 @@ import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
-import static io.coppice.run.settings.Settings.LEARNING_RATE;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
-import static io.coppice.run.settings.Settings.LOSS;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
@@ -34,7 +32,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
-import io.coppice.schemas.Loss;
 import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.Collections;
@@ -223,21 +220,6 @@ public final class TrainingDefaults {
       return SizeLimit.of(run).holds(Footprint.of(run, TrainingPlan.architecture(run)));
     } catch (IllegalArgumentException _) {
       return false; // the images are too small for the network
-    }
-  }
-
-  /**
-   * Chooses binary cross-entropy, as in PruneFL, and a lower learning rate for the network {@code
-   * conv2}. It diverges with the usual defaults.
-   */
-  static void chooseForConv2(RunDraft draft) {
-    if (draft.is(NETWORK, "conv2")
-        && !draft.continues()
-        && !draft.hasDifferentialPrivacy()
-        && draft.data().target().isEmpty()) {
-      String why = "conv2 diverges with the usual steps";
-      draft.choose(LOSS, Loss.BCE_WITH_LOGITS, why);
-      draft.choose(LEARNING_RATE, 0.05, why);
     }
   }
 

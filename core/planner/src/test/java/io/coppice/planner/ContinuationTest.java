@@ -104,18 +104,17 @@ class ContinuationTest {
 
   @Test
   void stepsAreSmallUnlessThereIsMuchToLearn() {
-    assertThat(rates(first("pruning.policy=none"))).containsExactly(0.1, 0.03);
-    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
-    assertThat(rates(next("", "new-class"))).containsExactly(0.1, 0.03);
-    assertThat(rates(next(""))).containsExactly(0.02, 0.01);
-    assertThat(rates(next("training.learning-rate=0.1"))).containsExactly(0.1, 0.01);
-    assertThat(rates(next("pruning.policy=prunefl pruning.density=0.3")))
-        .containsExactly(0.1, 0.03);
-    assertThat(rates(next("pruning.policy=units"))).containsExactly(0.1, 0.03);
+    assertThat(rate(first("pruning.policy=none"))).isEqualTo(0.1);
+    assertThat(rate(next(""))).isEqualTo(0.02);
+    assertThat(rate(next("", "new-class"))).isEqualTo(0.1);
+    assertThat(rate(next(""))).isEqualTo(0.02);
+    assertThat(rate(next("training.learning-rate=0.1"))).isEqualTo(0.1);
+    assertThat(rate(next("pruning.policy=prunefl pruning.density=0.3"))).isEqualTo(0.1);
+    assertThat(rate(next("pruning.policy=units"))).isEqualTo(0.1);
   }
 
-  private static List<Double> rates(TrainingRun run) {
-    return List.of(run.getTraining().getLearningRate(), run.getTraining().getServerLearningRate());
+  private static double rate(TrainingRun run) {
+    return run.getTraining().getLearningRate();
   }
 
   @Test
@@ -126,7 +125,11 @@ class ContinuationTest {
     mask = pruned;
 
     assertThat(next(changes).getTraining())
-        .isEqualTo(draft(changes + " training.batch=30").complete().build().getTraining());
+        .isEqualTo(
+            draft(changes + " training.batch=30 training.learning-rate=0.02")
+                .complete()
+                .build()
+                .getTraining());
     assertThat(run.definition().getPruning().getPolicy()).isEqualTo("none");
     assertThat(mask).isEqualTo(pruned);
   }

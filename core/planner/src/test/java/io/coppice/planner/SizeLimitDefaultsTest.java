@@ -11,7 +11,6 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.LayerStack;
-import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
@@ -320,14 +319,6 @@ class SizeLimitDefaultsTest {
 
     assertThat(wide - exported(define(network + (wide - 1) + "B"), full).bytes())
         .isCloseTo(full.kept(), withinPercentage(5));
-  }
-
-  @Test
-  void conv2NeedsNoOtherOptionToLearn() {
-    TrainingPlan run = define("model.network=conv2 model.input=[1,8,8] max-size=200kB");
-
-    assertThat(run.loss()).isEqualTo(Loss.BCE_WITH_LOGITS);
-    assertThat(run.learningRate(0)).isEqualTo(0.05);
   }
 
   @Test

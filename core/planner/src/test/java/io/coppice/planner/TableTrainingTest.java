@@ -10,9 +10,9 @@ import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
-import io.coppice.learning.training.ClippedTrainer;
 import io.coppice.learning.training.Evaluation;
 import io.coppice.learning.training.Evaluator;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.learning.training.Predictor;
 import io.coppice.run.RunModel;
@@ -60,7 +60,12 @@ class TableTrainingTest {
   private static float[] train(TrainingPlan run, Dataset data) {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
-    ClippedTrainer trainer = new ClippedTrainer(run.architecture(), run.loss(), batch);
+    LocalTrainer trainer =
+        new LocalTrainer(
+            run.architecture(),
+            run.loss(),
+            batch,
+            run.definition().getTraining().getMaxGradientNorm());
     BatchSequence batches = new BatchSequence(data.size(), 0, "a");
     Dataset fitted = run.preprocess(data);
     Mask all = mask(run);
@@ -70,6 +75,7 @@ class TableTrainingTest {
           trainer.train(
               fitted,
               batches.indices(r, steps, batch),
+              steps,
               model,
               all,
               run.learningRate(r),

@@ -582,6 +582,7 @@ public class RunDefinition {
   public int momentsPerParameter() {
     return switch (definition.getTraining().getServerOptimiser()) {
       case PLAIN -> 0;
+      case MOMENTUM -> 1;
       case ADAM -> 2;
     };
   }

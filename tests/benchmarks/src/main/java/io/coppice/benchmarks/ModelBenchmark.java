@@ -64,6 +64,10 @@ public class ModelBenchmark {
   @Param("1")
   private int threads = 1;
 
+  /** The limit for gradient clipping; 0 turns it off. */
+  @Param("2")
+  private double maxNorm = LocalTrainer.DEFAULT_MAX_NORM;
+
   private float[] model;
   private Mask mask;
 
@@ -96,7 +100,7 @@ public class ModelBenchmark {
 
     samples = CostProfiler.randomSamples(architecture, BATCH);
     batches = IntStream.range(0, STEPS * BATCH).map(i -> i % BATCH).toArray();
-    trainer = new LocalTrainer(architecture, Loss.SOFTMAX_CROSS_ENTROPY, BATCH);
+    trainer = new LocalTrainer(architecture, Loss.SOFTMAX_CROSS_ENTROPY, BATCH, maxNorm);
     gathered = new float[model.length];
 
     inference = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT);

@@ -63,6 +63,7 @@ class HostileValuesTest {
   void aRunWhoseModelIsNotANumberIsAFaultOnlyUntilItIsFinished(LocalCluster cluster)
       throws Exception {
     TrainingRun.Builder definition = definition("ruined", LongSums.TAKE);
+    definition.getTraining().setServerMomentum(0);
     definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);
     definition.getEncoding().setAggregate(TensorEncoding.BFLOAT16); // rounds to infinity
     int failures = cluster.failures();

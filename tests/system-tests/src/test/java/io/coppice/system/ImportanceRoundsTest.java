@@ -54,6 +54,7 @@ class ImportanceRoundsTest {
       throws InterruptedException {
     TrainingRun.Builder run =
         TestRuns.tiny(id, UPLOAD + 1, new Participation(1, 1, Definitions.NO_DEADLINE, null));
+    run.getTraining().setServerMomentum(0);
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // as expected() adds the updates
     run.getTraining().setServerLearningRate(1);
     run.setPruning(PruningPolicy.newBuilder(run.getPruning()).setImportance(importance).build());

@@ -92,6 +92,7 @@ class PrivacyAttacksTest {
     TrainingRun.Builder definition =
         TestRuns.small(id, 1, new Participation(count, count, Definitions.NO_DEADLINE, null));
     definition.getPruning().setPolicy("none");
+    definition.getTraining().setServerMomentum(0);
     definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN); // small checkpoints
     definition.getTraining().setServerLearningRate(1);
     return cluster.define(

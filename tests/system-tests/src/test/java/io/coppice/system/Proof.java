@@ -287,7 +287,7 @@ final class Proof {
       if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, mask, before, usual)) {
         Arrays.fill(active, 0);
       }
-      mask.scatterAdd(isStep ? step(active, mask, moments) : active, parameters);
+      mask.scatterAdd(isStep ? step(round.getRound(), active, mask, moments) : active, parameters);
       indexes(tensor -> tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE).stream()
           .forEach(i -> parameters[i] = Math.max(parameters[i], 0x1p-126f));
       int next = round.getRound() + 1;
@@ -359,7 +359,7 @@ final class Proof {
   }
 
   /** The server optimiser, one parameter after the other. Changes the moments. */
-  private float[] step(float[] mean, Mask mask, float[][] moments) {
+  private float[] step(int round, float[] mean, Mask mask, float[][] moments) {
     double rate = run.definition().getTraining().getServerLearningRate();
     float[] step = new float[mean.length];
     BitSet statistics = indexes(tensor -> !tensor.role().learned());
@@ -377,8 +377,11 @@ final class Proof {
       } else if (!isVoid && statistics.get(i)) {
         step[next] = mean[next];
       } else if (!isVoid && moments.length == 1) {
-        moments[0][i] = (float) (0.9 * moments[0][i] + delta);
-        step[next] = (float) (rate * moments[0][i]);
+        int rounds = run.definition().getRounds();
+        double fading = Math.min(1, 2.0 * (rounds - 1 - round) / rounds);
+        double beta = run.definition().getTraining().getServerMomentum();
+        moments[0][i] = (float) (beta * moments[0][i] + delta);
+        step[next] = (float) (rate * (delta + beta * fading * moments[0][i]));
       } else if (!isVoid) {
         moments[0][i] = (float) (0.9 * moments[0][i] + 0.1 * delta);
         moments[1][i] = (float) (0.99 * moments[1][i] + 0.01 * (delta * delta));

@@ -45,8 +45,8 @@ final class TestRuns {
             .setCost(cost(cost))
             .setShardValues(SHARD_VALUES)
             .setCheckpointEvery(3);
-    run.getTraining().setServerOptimiser(ServerOptimiser.ADAM);
-    run.getTraining().setServerLearningRate(0.03);
+    run.getTraining().setServerOptimiser(ServerOptimiser.MOMENTUM);
+    run.getTraining().setServerMomentum(0.8);
     run.getPruning().setReconfigureEvery(RECONFIGURE_EVERY);
     run.getPruning().setHalfLife(100);
     run.getEncoding().setImportance(TensorEncoding.BFLOAT16);

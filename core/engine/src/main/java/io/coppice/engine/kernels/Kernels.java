@@ -138,12 +138,11 @@ public interface Kernels {
   void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch, Range rows);
 
   /**
-   * A linear layer's backward pass and its step of SGD. Adds {@code W^T yGradient} to {@code
-   * xGradient}, and moves the active weights by {@code -rate} times their gradient.
+   * A linear layer's backward pass. Adds {@code W^T yGradient} to {@code xGradient}.
    *
    * @param xGradient {@code [columns][batch]}; null if it is not needed
    * @param batch 1 or a multiple of 4
-   * @param squares the square of every active weight's gradient is added to them; may be null
+   * @param gradient takes the gradient of each active weight, in the order of the matrix's values
    * @param blocks the blocks of columns to compute. Other threads may compute the others
    */
   void backward(
@@ -152,8 +151,7 @@ public interface Kernels {
       float[] yGradient,
       float[] xGradient,
       int batch,
-      float rate,
-      float[] squares,
+      float[] gradient,
       Range blocks);
 
   /**
@@ -180,6 +178,16 @@ public interface Kernels {
 
   /** The sum of {@code (a[p + i] - aCentre) * (b[q + i] - bCentre)}. */
   float centredDot(float[] a, int p, float aCentre, float[] b, int q, float bCentre, int length);
+
+  /** The sum of a run's squares. It adds short pieces, because a long float sum loses precision. */
+  default double squaredNorm(float[] values, int from, int length) {
+    int piece = 4096;
+    double sum = 0;
+    for (int i = from; i < from + length; i += piece) {
+      sum += centredDot(values, i, 0, values, i, 0, Math.min(piece, from + length - i));
+    }
+    return sum;
+  }
 
   /** Sets the values of a run to 0 where they are not active, even if they are NaN. */
   void mask(float[] values, boolean[] isActive, int from, int length);

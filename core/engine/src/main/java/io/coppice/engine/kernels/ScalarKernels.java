@@ -114,8 +114,7 @@ final class ScalarKernels implements Kernels {
       float[] yGradient,
       float[] xGradient,
       int batch,
-      float rate,
-      float[] squares,
+      float[] gradient,
       Range blocks) {
     forEachWeight(
         matrix,
@@ -126,11 +125,7 @@ final class ScalarKernels implements Kernels {
           if (xGradient != null) {
             addRun(matrix.values()[k], yGradient, row * batch, xGradient, p, batch);
           }
-          float gradient = dot(x, p, yGradient, row * batch, batch);
-          matrix.values()[k] -= rate * gradient;
-          if (squares != null) {
-            squares[k] += gradient * gradient;
-          }
+          gradient[k] = dot(x, p, yGradient, row * batch, batch);
         });
   }
 

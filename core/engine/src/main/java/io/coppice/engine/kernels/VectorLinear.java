@@ -202,10 +202,7 @@ interface VectorLinear extends VectorRuns {
     a0.add(a1).intoArray(y, row * batch + n);
   }
 
-  /**
-   * Uses one pass for the usual batch of 20. Otherwise every pass needs the old weights, so they
-   * change in a last pass of their own.
-   */
+  /** Uses one pass for the usual batch of 20. */
   @Override
   default void backward(
       SparseMatrix m,
@@ -213,20 +210,20 @@ interface VectorLinear extends VectorRuns {
       float[] yGradient,
       float[] xGradient,
       int batch,
-      float rate,
-      float[] squares,
+      float[] gradient,
       Range blocks) {
     for (int segment = blocks.from() * m.rows(); segment < blocks.to() * m.rows(); segment++) {
       if (isZero(yGradient, m.row(segment) * batch, batch)) {
+        Arrays.fill(gradient, m.start(segment), m.end(segment), 0f);
         continue;
       }
       if (xGradient != null && batch == 2 * HL + Q_LANES) {
-        backwardTwoAndQuad(m, segment, x, yGradient, xGradient, rate, squares);
+        backwardTwoAndQuad(m, segment, x, yGradient, xGradient, gradient);
       } else {
         if (xGradient != null) {
           transpose(m, segment, yGradient, xGradient, batch);
         }
-        step(m, segment, x, yGradient, batch, rate, squares);
+        weightGradients(m, segment, x, yGradient, batch, gradient);
       }
     }
   }
@@ -237,8 +234,7 @@ interface VectorLinear extends VectorRuns {
       float[] x,
       float[] yGradient,
       float[] xGradient,
-      float rate,
-      float[] squares) {
+      float[] gradient) {
     int row = m.row(segment);
     int batch = 2 * HL + Q_LANES;
     char[] columns = m.columns();
@@ -259,15 +255,7 @@ interface VectorLinear extends VectorRuns {
       FloatVector.broadcast(Q, w)
           .fma(h, FloatVector.fromArray(Q, xGradient, p + 2 * HL))
           .intoArray(xGradient, p + 2 * HL);
-      move(values, k, Lanes.sum(u), rate, squares);
-    }
-  }
-
-  /** A weight's step of SGD. */
-  private static void move(float[] values, int k, float gradient, float rate, float[] squares) {
-    values[k] -= rate * gradient;
-    if (squares != null) {
-      squares[k] += gradient * gradient;
+      gradient[k] = Lanes.sum(u);
     }
   }
 
@@ -339,21 +327,13 @@ interface VectorLinear extends VectorRuns {
     }
   }
 
-  private static void step(
-      SparseMatrix m,
-      int segment,
-      float[] x,
-      float[] yGradient,
-      int batch,
-      float rate,
-      float[] squares) {
+  private static void weightGradients(
+      SparseMatrix m, int segment, float[] x, float[] yGradient, int batch, float[] gradient) {
     int row = m.row(segment);
     char[] columns = m.columns();
-    float[] values = m.values();
     int end = m.end(segment);
     for (int k = m.start(segment); k < end; k++) {
-      float gradient = dot(x, columns[k] * batch, yGradient, row * batch, batch);
-      move(values, k, gradient, rate, squares);
+      gradient[k] = dot(x, columns[k] * batch, yGradient, row * batch, batch);
     }
   }
 

@@ -18,11 +18,21 @@ import java.util.function.BiFunction;
 /** The networks that a run can use, each as a list of layers. */
 final class Networks {
 
-  /** By name, the layers for an input shape and a number of classes. */
+  /** He initialisation, which keeps the signal's variance from one ReLU layer to the next. */
+  private static final KaimingUniform HE = new KaimingUniform(0, Fan.IN);
+
+  /**
+   * By name, the layers for an input shape and a number of classes. Names that end in "-paper" have
+   * the initial weights of PruneFL's authors, which learn more slowly.
+   */
   static final Map<String, BiFunction<Shape, Integer, List<LayerSpec>>> BY_NAME =
       new TreeMap<>(
           Map.ofEntries(
-              Map.entry("conv2", Networks::conv2),
+              Map.entry("conv2", (_, classes) -> conv2(HE, HE, classes)),
+              Map.entry(
+                  "conv2-paper",
+                  (_, classes) ->
+                      conv2(KaimingUniform.DEFAULT, new KaimingUniform(0, Fan.OUT), classes)),
               Map.entry("conv4", Networks::conv4),
               Map.entry("lenet5", Networks::lenet5),
               Map.entry("logistic", Networks::logistic),
@@ -33,7 +43,14 @@ final class Networks {
                   Architecture.TABULAR,
                   (_, classes) -> tabular(Architecture.TABULAR_WIDTH, classes)),
               Map.entry(Architecture.TINY, Networks::tiny),
-              Map.entry("vgg11", Networks::vgg11)));
+              Map.entry("vgg11", (_, classes) -> vgg11(HE, HE, classes)),
+              Map.entry(
+                  "vgg11-paper",
+                  (_, classes) ->
+                      vgg11(
+                          KaimingUniform.DEFAULT,
+                          new KaimingUniform(1.5 * 1.5, Fan.OUT),
+                          classes))));
 
   private static final KaimingNormal RESNET = new KaimingNormal(Fan.OUT);
 
@@ -44,15 +61,13 @@ final class Networks {
     return fullyConnected(KaimingUniform.DEFAULT, classes);
   }
 
-  /**
-   * Conv-2 of the PruneFL experiments on FEMNIST. As in the authors' code, the initial weights of
-   * the linear layers are scaled by their outputs.
-   */
-  private static List<LayerSpec> conv2(Shape input, int classes) {
+  /** Conv-2 of the PruneFL experiments on FEMNIST. */
+  private static List<LayerSpec> conv2(
+      Initialisation convolutions, Initialisation linear, int classes) {
     List<LayerSpec> layers = new ArrayList<>();
-    layers.addAll(pooled(new Convolution("conv1", 32, 5, 2, KaimingUniform.DEFAULT)));
-    layers.addAll(pooled(new Convolution("conv2", 64, 5, 2, KaimingUniform.DEFAULT)));
-    layers.addAll(fullyConnected(new KaimingUniform(0, Fan.OUT), 2048, classes));
+    layers.addAll(pooled(new Convolution("conv1", 32, 5, 2, convolutions)));
+    layers.addAll(pooled(new Convolution("conv2", 64, 5, 2, convolutions)));
+    layers.addAll(fullyConnected(linear, 2048, classes));
     return layers;
   }
 
@@ -72,22 +87,23 @@ final class Networks {
 
   /**
    * VGG-11 (Simonyan and Zisserman, "Very Deep Convolutional Networks", 2015) as in the PruneFL
-   * experiments on CIFAR-10: narrow linear layers, no dropout, and the authors' initialisation.
+   * experiments on CIFAR-10: narrow linear layers, and no dropout.
    */
-  private static List<LayerSpec> vgg11(Shape input, int classes) {
+  private static List<LayerSpec> vgg11(
+      Initialisation convolutions, Initialisation last, int classes) {
     List<LayerSpec> layers = new ArrayList<>();
     int[][] stages = {{64}, {128}, {256, 256}, {512, 512}, {512, 512}};
     int number = 0;
     for (int[] stage : stages) {
       for (int outputs : stage) {
-        layers.add(new Convolution("conv" + ++number, outputs, 3, 1, KaimingUniform.DEFAULT));
+        layers.add(new Convolution("conv" + ++number, outputs, 3, 1, convolutions));
         layers.add(new Relu());
       }
       layers.add(new MaxPool(2));
     }
-    layers.addAll(fullyConnected(new KaimingUniform(0, Fan.IN), 512, 512));
+    layers.addAll(fullyConnected(HE, 512, 512));
     layers.add(new Relu());
-    layers.add(new Linear("fc3", classes, new KaimingUniform(1.5 * 1.5, Fan.OUT)));
+    layers.add(new Linear("fc3", classes, last));
     return layers;
   }
 
@@ -176,7 +192,7 @@ final class Networks {
     KaimingUniform halfVariance = new KaimingUniform(1, Fan.IN);
     return List.of(
         new Flatten(),
-        new Linear("fc1", width, new KaimingUniform(0, Fan.IN)),
+        new Linear("fc1", width, HE),
         new Relu(),
         new Linear("fc2", width, halfVariance),
         new Relu(),

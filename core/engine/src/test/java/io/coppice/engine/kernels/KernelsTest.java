@@ -165,12 +165,10 @@ class KernelsTest {
 
     System.arraycopy(weights, 0, matrix.values(), 0, weights.length);
     compare(rows * batch, (on, y) -> on.multiply(matrix, bias, x, y, batch, new Range(0, rows)));
-    float[][] moved = new float[2][];
-    float[][] squares = new float[2][active.length];
+    float[][] gradients = {weights.clone(), weights.clone()}; // must be overwritten
     compare(
         columns * batch,
         (on, to) -> {
-          System.arraycopy(weights, 0, matrix.values(), 0, weights.length);
           int which = on == kernels ? 0 : 1;
           on.backward(
               matrix,
@@ -178,13 +176,10 @@ class KernelsTest {
               yGradient,
               isFirst ? null : to,
               batch,
-              0.5f,
-              squares[which],
+              gradients[which],
               new Range(0, matrix.blocks()));
-          moved[which] = matrix.values().clone();
         });
-    assertThat(unsigned(moved[0])).isEqualTo(unsigned(moved[1]));
-    assertThat(squares[0]).isEqualTo(squares[1]);
+    assertThat(unsigned(gradients[0])).isEqualTo(unsigned(gradients[1]));
   }
 
   @Test

@@ -98,8 +98,8 @@ class ArchitectureTest {
   void unknownNetworkNamesTheKnownOnes() {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
-            "There is no network \"resnet\"; choose from conv2, conv4, lenet5, logistic,"
-                + " mlp, resnet18, shallow, tabular, tiny, vgg11.");
+            "There is no network \"resnet\"; choose from conv2, conv2-paper, conv4, lenet5, logistic,"
+                + " mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper.");
   }
 
   @Test
@@ -126,13 +126,15 @@ class ArchitectureTest {
    */
   @ParameterizedTest
   @CsvSource({
-    "conv2, conv1, WEIGHT, 0.115470",
+    "conv2, conv1, WEIGHT, 0.28284",
+    "conv2-paper, conv1, WEIGHT, 0.115470",
     "conv2, conv2, BIAS, 0.035355",
-    "conv2, fc1, WEIGHT, 0.05413",
-    "conv2, fc2, WEIGHT, 0.77460",
-    "vgg11, conv8, WEIGHT, 0.014731",
+    "conv2-paper, fc1, WEIGHT, 0.05413",
+    "conv2-paper, fc2, WEIGHT, 0.77460",
+    "vgg11, conv8, WEIGHT, 0.036084",
+    "vgg11-paper, conv8, WEIGHT, 0.014731",
     "vgg11, fc1, WEIGHT, 0.10825",
-    "vgg11, fc3, WEIGHT, 0.42967",
+    "vgg11-paper, fc3, WEIGHT, 0.42967",
     "vgg11, fc1, BIAS, 0.044194"
   })
   @Tag("slow")

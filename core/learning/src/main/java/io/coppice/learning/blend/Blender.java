@@ -13,7 +13,7 @@ import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.Blend.Weights;
 import io.coppice.learning.training.BoostedTrees;
-import io.coppice.learning.training.ClippedTrainer;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.Predictor;
 import io.coppice.learning.training.WeightDecay;
 import java.util.ArrayList;
@@ -265,7 +265,8 @@ public final class Blender {
 
   /** SGD with clipped gradients, weight decay, and a learning rate that falls to 0. */
   private float[] trainNetwork(Dataset rows, int steps) {
-    ClippedTrainer trainer = new ClippedTrainer(network, common.loss(), BATCH);
+    LocalTrainer trainer =
+        new LocalTrainer(network, common.loss(), BATCH, LocalTrainer.DEFAULT_MAX_NORM);
     float[] model = InitialParameters.of(network, 0);
     Mask mask = Mask.full(network.layout());
     Random random = new Random(0);
@@ -274,7 +275,7 @@ public final class Blender {
       double rate = (outputs == 1 ? 0.05 : 0.3) * (steps - done) / steps;
       int[] batches = random.ints(STAGE * BATCH, 0, rows.size()).toArray();
       mask.scatterAdd(
-          trainer.train(rows, batches, model, mask, rate, null, () -> true).activeDelta(), model);
+          trainer.train(rows, batches, STAGE, model, mask, rate, null).activeDelta(), model);
       double decay = Math.min(0.004, rate * WeightDecay.ofSamples(rows.size()));
       float kept = (float) Math.pow(1 - decay * 2 / Math.max(2, outputs), STAGE);
       for (ParameterTensor weights : network.layout().prunable()) {

@@ -58,6 +58,8 @@ public final class InitialPruner {
    *     decision, in [0, 1). With 0, the stage only trains
    * @param batchSize samples per step, at least 1
    * @param learningRate above 0
+   * @param maxGradientNorm gradients are clipped to this Euclidean norm; or {@link
+   *     Network#UNCLIPPED}
    */
   public record Config(
       int samples,
@@ -69,7 +71,8 @@ public final class InitialPruner {
       int stableDecisions,
       double maxDecrease,
       int batchSize,
-      double learningRate) {}
+      double learningRate,
+      double maxGradientNorm) {}
 
   /** Receives the progress of initial pruning. */
   @FunctionalInterface
@@ -216,7 +219,10 @@ public final class InitialPruner {
         next = (next + network.batch()) % samples.length;
         lossSum += batch.lossSum();
         network.train(
-            batch.logitGradient(), rate, prunes() ? Collect.ACTIVE_SQUARES : Collect.NOTHING);
+            batch.logitGradient(),
+            rate,
+            config.maxGradientNorm(),
+            prunes() ? Collect.ACTIVE_SQUARES : Collect.NOTHING);
       }
       if (!Double.isFinite(lossSum)) {
         throw new IllegalStateException(

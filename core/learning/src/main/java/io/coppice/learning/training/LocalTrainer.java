@@ -17,7 +17,8 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * An agent's part of a round: some steps of plain SGD from the model under its mask, as in PruneFL.
+ * An agent's part of a round: some steps of SGD from the model under its mask, optionally with
+ * clipped gradients.
  *
  * <p>Pruned weights are zero and stay so. Their gradients are still computed for importance,
  * because they tell whether a weight should grow again.
@@ -26,18 +27,30 @@ import java.util.function.BooleanSupplier;
  */
 public final class LocalTrainer {
 
+  /** The usual limit on the Euclidean norm of a step's gradient. */
+  public static final double DEFAULT_MAX_NORM = 2;
+
   private final Architecture architecture;
   private final ParameterLayout layout;
   private final int batchSize;
+  private final double maxNorm;
   private final FittingNetwork fitting;
+
+  /** Creates a trainer that does not clip gradients, as in PruneFL. */
+  public LocalTrainer(Architecture architecture, Loss loss, int batchSize) {
+    this(architecture, loss, batchSize, Network.UNCLIPPED);
+  }
 
   /**
    * @param batchSize samples per step, at least 1
+   * @param maxNorm each step's gradient is clipped to this Euclidean norm; or {@link
+   *     Network#UNCLIPPED}
    */
-  public LocalTrainer(Architecture architecture, Loss loss, int batchSize) {
+  public LocalTrainer(Architecture architecture, Loss loss, int batchSize, double maxNorm) {
     this.architecture = architecture;
     this.layout = architecture.layout();
     this.batchSize = batchSize;
+    this.maxNorm = maxNorm;
     this.fitting = new FittingNetwork(architecture, loss, batchSize, true);
   }
 
@@ -91,7 +104,7 @@ public final class LocalTrainer {
     for (; done == 0 || (done < steps && hasTime.getAsBoolean()); done++) {
       batch.forward(data, sampleIndices, done * batchSize);
       lossSum += batch.lossSum();
-      network.train(batch.logitGradient(), (float) learningRate, collect);
+      network.train(batch.logitGradient(), (float) learningRate, maxNorm, collect);
     }
     long samples = (long) done * batchSize;
     if (importance != null) {
@@ -112,8 +125,8 @@ public final class LocalTrainer {
   }
 
   /**
-   * One SGD step with learning rate 1 on a single sample. Parameters and mask are those of the
-   * network from {@link #prepareSteps}.
+   * One unclipped SGD step with learning rate 1 on a single sample. Parameters and mask are those
+   * of the network from {@link #prepareSteps}.
    *
    * @param after receives the active parameters after the step, in layout order
    */

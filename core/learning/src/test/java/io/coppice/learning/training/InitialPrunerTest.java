@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class InitialPrunerTest {
 
   private static final InitialPruner.Config CONFIG =
-      new InitialPruner.Config(40, 60, 5, 10, 0.5, 0.1, 5, 0.3, 20, 0.1);
+      new InitialPruner.Config(40, 60, 5, 10, 0.5, 0.1, 5, 0.3, 20, 0.1, 0);
   private static final CostModel COST =
       new CostModel("test", 0.05, 1e-6, new double[] {0, 1e-5, 1e-6, 1e-6, 1e-6});
 
@@ -84,7 +84,8 @@ class InitialPrunerTest {
   @Test
   void localRoundHasTenSteps() throws Exception {
     // Every round ends with a decision from the squared gradients of its ten steps.
-    InitialPruner.Config twoRounds = new InitialPruner.Config(48, 2, 1, 1, 0, 0.1, 5, 0.3, 4, 0.1);
+    InitialPruner.Config twoRounds =
+        new InitialPruner.Config(48, 2, 1, 1, 0, 0.1, 5, 0.3, 4, 0.1, 0);
     InitialPruner.Result result = prune(twoRounds, new ArrayList<>());
 
     int[] order = Arrays.copyOf(new SplitMix64(SEED).permutation(data.size()), 48);
@@ -127,7 +128,8 @@ class InitialPrunerTest {
   @Test
   void endsAfterEnoughStableDecisions() throws Exception {
     // No weights are offered for removal, so every decision but the first is stable.
-    InitialPruner.Config nothing = new InitialPruner.Config(40, 60, 1, 2, 0, 0, 3, 1e-9, 20, 0.1);
+    InitialPruner.Config nothing =
+        new InitialPruner.Config(40, 60, 1, 2, 0, 0, 3, 1e-9, 20, 0.1, 0);
     List<Report> reports = new ArrayList<>();
     prune(nothing, reports);
     assertThat(reports).hasSize(7).last().extracting(Report::decisions).isEqualTo(4);
@@ -135,7 +137,7 @@ class InitialPrunerTest {
 
   @Test
   void prunesNothingBelowTheAccuracy() throws Exception {
-    InitialPruner.Config hard = new InitialPruner.Config(40, 3, 1, 1, 1, 0.1, 5, 0.3, 20, 1e-6);
+    InitialPruner.Config hard = new InitialPruner.Config(40, 3, 1, 1, 1, 0.1, 5, 0.3, 20, 1e-6, 0);
     InitialPruner.Result result = prune(hard, new ArrayList<>());
     assertThat(result.mask()).isEqualTo(Mask.full(lenet.layout()));
   }
@@ -188,7 +190,7 @@ class InitialPrunerTest {
   @Test
   void withoutDecreaseItTrainsAllRounds() {
     List<Report> reports = new ArrayList<>();
-    prune(new InitialPruner.Config(40, 12, 1, 1, 0, 0.1, 2, 0, 20, 0.1), reports);
+    prune(new InitialPruner.Config(40, 12, 1, 1, 0, 0.1, 2, 0, 20, 0.1, 0), reports);
     assertThat(reports).hasSize(12).allMatch(report -> report.density() == 1);
   }
 
@@ -202,7 +204,8 @@ class InitialPrunerTest {
 
   @Test
   void reportsDivergence() {
-    InitialPruner.Config wild = new InitialPruner.Config(40, 60, 5, 10, 1, 0.1, 5, 0.3, 20, 1e20);
+    InitialPruner.Config wild =
+        new InitialPruner.Config(40, 60, 5, 10, 1, 0.1, 5, 0.3, 20, 1e20, 0);
     assertThatThrownBy(() -> prune(wild, new ArrayList<>()))
         .hasMessageContaining("diverged in local round");
   }
@@ -225,7 +228,7 @@ class InitialPrunerTest {
   }
 
   private static InitialPruner.Config withMaxRounds(int rounds) {
-    return new InitialPruner.Config(40, rounds, 5, 10, 0.5, 0.1, 5, 0.3, 20, 0.1);
+    return new InitialPruner.Config(40, rounds, 5, 10, 0.5, 0.1, 5, 0.3, 20, 0.1, 0);
   }
 
   private static int differences(Mask a, Mask b) {

@@ -128,7 +128,12 @@ class AdaptationTest {
     Decider decider = policy.begin(run);
     Optimiser optimiser = new Optimiser(run);
     Mask mask = policy.initialMask(run, parameters);
-    LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), batch);
+    LocalTrainer trainer =
+        new LocalTrainer(
+            run.architecture(),
+            run.loss(),
+            batch,
+            run.definition().getTraining().getMaxGradientNorm());
     Evaluator evaluator = new Evaluator(run.architecture(), run.loss());
     for (int round = 0; round <= run.lastRound(); round++) {
       float[] mean = new float[mask.activeParameters()];
@@ -153,7 +158,7 @@ class AdaptationTest {
       float[] delta = new float[before.length];
       optimiser.use(mask);
       mask.scatterAdd(mean, delta);
-      optimiser.step(mean);
+      optimiser.step(round, mean);
       mask.scatterAdd(mean, parameters);
       if (run.newMaskAfter(round)) {
         mask =

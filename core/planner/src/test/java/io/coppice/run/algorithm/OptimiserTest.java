@@ -33,6 +33,7 @@ class OptimiserTest {
     TrainingRun definition = TestRecords.definition().build();
     definition.getTraining().setServerOptimiser(rule);
     definition.getTraining().setServerLearningRate(RATE);
+    definition.getTraining().setServerMomentum(0.8);
     return TrainingPlan.of(definition, 0);
   }
 
@@ -53,21 +54,22 @@ class OptimiserTest {
 
   private static float[] step(Optimiser optimiser, float[] mean) {
     float[] step = mean.clone();
-    optimiser.step(step);
+    optimiser.step(0, step);
     return step;
   }
 
-  @ParameterizedTest
-  @CsvSource({"lenet5, 0.1", "tiny, 0.3"})
-  void theFirstMomentDependsOnTheNetwork(String network, double share) {
-    TrainingPlan run =
-        TrainingPlan.of(new Overrides().set("model.network=" + network).complete().build(), 0);
-    float[] mean = new float[run.layout().size()];
-    Arrays.fill(mean, 1);
-    double rate = run.definition().getTraining().getServerLearningRate();
-
-    assertThat((double) step(started(run, Mask.full(run.layout())), mean)[0])
-        .isCloseTo(rate * share / 0.101, within(1e-6));
+  @Test
+  void momentumFadesToAPlainAverage() {
+    TrainingPlan run = drafted("rounds=4");
+    Optimiser optimiser = started(run, Mask.full(run.layout()));
+    float[] steps = new float[4];
+    for (int round = 0; round < steps.length; round++) {
+      float[] mean = new float[run.layout().size()];
+      Arrays.fill(mean, 1);
+      optimiser.step(round, mean);
+      steps[round] = mean[0];
+    }
+    assertThat(steps).containsExactly(new float[] {1.8f, 2.44f, 1.976f, 1}, within(1e-6f));
   }
 
   @ParameterizedTest
@@ -109,9 +111,10 @@ class OptimiserTest {
     }
   }
 
-  @Test
-  void momentsOfPrunedWeightsStartAgain() {
-    TrainingPlan run = run(ServerOptimiser.ADAM);
+  @ParameterizedTest
+  @EnumSource(names = "PLAIN", mode = EnumSource.Mode.EXCLUDE)
+  void momentsOfPrunedWeightsStartAgain(ServerOptimiser rule) {
+    TrainingPlan run = run(rule);
     Mask full = Mask.full(run.layout());
     Mask even = TestRecords.half(run, 0);
     float[] ones = new float[full.activeParameters()];
@@ -152,7 +155,7 @@ class OptimiserTest {
   @Test
   @Tag("slow")
   void statisticsTakeTheMean() {
-    TrainingPlan run = drafted("model.network=resnet18", "training.server-optimiser=adam");
+    TrainingPlan run = drafted("model.network=resnet18");
     Mask full = Mask.full(run.layout());
     float[] mean = mean(full, 0);
     float[] step = step(started(run, full), mean);

@@ -3,6 +3,7 @@ package io.coppice.run.algorithm;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.engine.Network;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.protocol.RefusedException;
 import io.coppice.run.AgentData;
@@ -53,6 +54,11 @@ public abstract class NetworkAlgorithm implements Algorithm {
         Settings.AGGREGATE_ENCODING,
         "Algorithm %s needs means, not int64; leave the encodings out.",
         name());
+    problems.expect(
+        run.definition().getTraining().getMaxGradientNorm() == Network.UNCLIPPED
+            || (run.hasLayers() && !run.hasDifferentialPrivacy()),
+        Settings.MAX_GRADIENT_NORM,
+        "training.max-gradient-norm has no effect with an .npz model or privacy.epsilon; leave it out.");
   }
 
   /**

@@ -6,14 +6,13 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ServerStep;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
-import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ServerOptimiser;
 import java.util.Arrays;
 import java.util.BitSet;
 
 /**
- * Turns the mean of a round's updates into the step that the model takes. Adam remembers earlier
- * rounds in <em>moments</em>: two values per parameter, 0 for pruned ones.
+ * Turns the mean of a round's updates into the step that the model takes. Momentum and Adam
+ * remember earlier rounds in <em>moments</em>: one or two values per parameter, 0 for pruned ones.
  */
 /*
  *  All readers of a run must get the same bits. So the arithmetic is fixed, in binary64, and each
@@ -25,24 +24,19 @@ final class Optimiser implements ServerStep {
   private final TrainingPlan run;
   private final ServerOptimiser rule;
   private final double rate;
-
-  /**
-   * Whether Adam uses a beta1 of 0.7 instead of 0.9. That halves the rounds that the network {@code
-   * tiny} needs.
-   */
-  private final boolean isNimble;
+  private final double beta;
 
   /** In layout order, one vector for each moment. */
   private final float[][] moments;
 
-  /** Adam's first and second moment, as aliases into {@link #moments}; null without Adam. */
+  /** The first and second moment, as aliases into {@link #moments}; null if the rule has none. */
   private final float[] first;
 
   private final float[] second;
 
   /**
-   * Marks batch normalisation's running statistics. They are not learned, so they bypass Adam and
-   * change by the plain mean of the updates.
+   * Marks batch normalisation's running statistics. They are not learned, so they have no moments,
+   * and change by the plain mean of the updates.
    */
   private final BitSet statistics = new BitSet();
 
@@ -58,7 +52,7 @@ final class Optimiser implements ServerStep {
     this.run = run;
     this.rule = run.definition().getTraining().getServerOptimiser();
     this.rate = run.definition().getTraining().getServerLearningRate();
-    this.isNimble = Settings.isTiny(run.definition()) && !run.hasDifferentialPrivacy();
+    this.beta = run.definition().getTraining().getServerMomentum();
     this.moments = new float[run.momentsPerParameter()][run.layout().size()];
     this.first = moments.length > 0 ? moments[0] : null;
     this.second = moments.length > 1 ? moments[1] : null;
@@ -70,7 +64,7 @@ final class Optimiser implements ServerStep {
   @Override
   public float[] apply(int round, Values mean, Mask mask, float[] before) {
     if (!RunDefinition.isInitialPruning(round)) {
-      step(mean.floats());
+      step(round, mean.floats());
     }
     float[] after = before.clone();
     mask.scatterAdd(mean.floats(), after);
@@ -92,14 +86,14 @@ final class Optimiser implements ServerStep {
   }
 
   /**
-   * Returns the plain optimiser's step. With Adam it returns the mean unchanged, because computing
-   * a step would advance the moments.
+   * Returns the plain optimiser's step. With moments, it returns the mean unchanged, because
+   * computing a step would advance the moments.
    */
   @Override
   public float[] change(float[] mean) {
     float[] change = mean.clone();
     if (!remembers()) {
-      step(change);
+      scale(change);
     }
     return change;
   }
@@ -150,11 +144,9 @@ final class Optimiser implements ServerStep {
    *
    * @param values one per active parameter
    */
-  void step(float[] values) {
-    if (rule == ServerOptimiser.PLAIN) {
-      for (int i = 0; i < values.length; i++) {
-        values[i] = (float) (rate * values[i]);
-      }
+  void step(int round, float[] values) {
+    if (!remembers()) {
+      scale(values);
       return;
     }
     isFresh = false;
@@ -164,35 +156,50 @@ final class Optimiser implements ServerStep {
       if (isVoid(values, from, to)) {
         Arrays.fill(values, from, to, 0f); // replaces -0, so that all readers get the same bits
       } else {
-        step(values, from, to);
+        step(values, from, to, momentumIn(round));
       }
     }
   }
 
-  private void step(float[] values, int from, int to) {
+  private void scale(float[] values) {
+    for (int i = 0; i < values.length; i++) {
+      values[i] = (float) (rate * values[i]);
+    }
+  }
+
+  /**
+   * The factor of Nesterov's momentum, which fades out in the second half of the run. The last
+   * round is a plain average, because only then do running statistics fit the weights.
+   */
+  private double momentumIn(int round) {
+    return beta * Math.min(1, 2.0 * (run.lastRound() - round) / (run.lastRound() + 1));
+  }
+
+  private void step(float[] values, int from, int to, double momentum) {
     if (active == null) {
       for (int i = from; i < to; i++) {
-        values[i] = step(i, values[i]);
+        values[i] = step(i, values[i], momentum);
       }
       return;
     }
     for (int i = from; i < to; i++) {
-      values[i] = statistics.get(active[i]) ? values[i] : step(active[i], values[i]);
+      values[i] = statistics.get(active[i]) ? values[i] : step(active[i], values[i], momentum);
     }
   }
 
-  private float step(int parameter, double mean) {
-    double before = first[parameter];
-    float m =
-        first[parameter] =
-            (float) (isNimble ? 0.7 * before + 0.3 * mean : 0.9 * before + 0.1 * mean);
+  private float step(int parameter, double mean, double momentum) {
+    if (rule == ServerOptimiser.MOMENTUM) {
+      first[parameter] = (float) (beta * first[parameter] + mean);
+      return (float) (rate * (mean + momentum * first[parameter]));
+    }
+    float m = first[parameter] = (float) (0.9 * first[parameter] + 0.1 * mean);
     float v = second[parameter] = (float) (0.99 * second[parameter] + 0.01 * (mean * mean));
     return (float) (rate * m / (Math.sqrt(v) + 0.001));
   }
 
   /**
-   * Whether a shard is all zeros, as it is if secure aggregation could not unblind its sum. Adam
-   * must not take that for a real gradient.
+   * Whether a shard is all zeros, as it is if secure aggregation could not unblind its sum. That is
+   * no real update, so it must not change the moments.
    */
   private static boolean isVoid(float[] mean, int from, int to) {
     for (int i = from; i < to; i++) {

@@ -197,6 +197,11 @@ public final class DefinitionValidator {
             + " training.server-optimiser to plain.",
         rate,
         LARGEST_ADAM_RATE);
+    expect(
+        run.getTraining().getServerOptimiser() == ServerOptimiser.MOMENTUM
+            || run.getTraining().getServerMomentum() == 0,
+        Settings.SERVER_MOMENTUM,
+        "training.server-momentum needs training.server-optimiser momentum; leave it out.");
   }
 
   private void initialPruning() {

@@ -7,6 +7,7 @@ import static io.coppice.run.SettingType.duration;
 import static io.coppice.run.SettingType.number;
 import static io.coppice.run.SettingType.whole;
 
+import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.protocol.RunDefinition;
@@ -49,6 +50,8 @@ public final class Settings {
   private static final SettingType<Double> ABOVE_ZERO = number("a number above 0", x -> x > 0);
   private static final SettingType<Double> FRACTION =
       number("a number above 0 and at most 1", x -> x > 0 && x <= 1);
+  private static final SettingType<Double> BELOW_ONE =
+      number("a number from 0 to below 1", x -> x >= 0 && x < 1);
   private static final SettingType<Double> EPSILONS =
       number("a number from 0.1 to 10", x -> x >= 0.1 && x <= 10);
   private static final SettingType<Boolean> BOOLEAN = choice(Map.of("true", true, "false", false));
@@ -397,6 +400,13 @@ public final class Settings {
               + " images, it falls by at most 2 % per round",
           Settings::learningRateDecay);
 
+  public static final Setting<Double> MAX_GRADIENT_NORM =
+      addDependent(
+          "training.max-gradient-norm",
+          number("a number of at least 0", x -> x >= 0),
+          "2",
+          "Agents clip the gradient of each step to this Euclidean norm; 0: off. It is off by default for tables with the algorithm fedavg, and does not apply to .npz models or with privacy.epsilon",
+          _ -> Network.UNCLIPPED);
   public static final Setting<Double> WEIGHT_DECAY =
       addFixed(
           "training.weight-decay",
@@ -432,20 +442,25 @@ public final class Settings {
       addDependent(
           "training.server-optimiser",
           choice(ServerOptimiser.values()),
-          "adam",
-          "How the server moves the model: plain adds the mean of a round's updates, adam"
-              + " also uses earlier rounds; by default plain if the first layer is"
-              + " linear or unknown",
-          run -> beginsWithConvolution(run) ? ServerOptimiser.ADAM : ServerOptimiser.PLAIN);
+          "momentum",
+          "How the server moves the model: plain adds the mean of a round's updates, while momentum and adam also use earlier rounds. Tables and .npz models get plain, and so do private runs whose first layer is linear. Runs with noise get adam",
+          _ -> ServerOptimiser.PLAIN);
 
   public static final Setting<Double> SERVER_LEARNING_RATE =
       addDependent(
           "training.server-learning-rate",
           ABOVE_ZERO,
-          "0.03",
-          "Step size of the server. Without adam, the default is 1, or 1.5 for most tables. The network tiny, fine-tuning and runs with noise get 0.007 to 0.02",
+          "1",
+          "Step size of the server. The default is 1.5 for most tables, 0.03 with adam, and 0.005 to 0.05 with noise",
           Settings::serverLearningRate);
 
+  public static final Setting<Double> SERVER_MOMENTUM =
+      addDependent(
+          "training.server-momentum",
+          BELOW_ONE,
+          "0.8",
+          "Share of the earlier updates that the optimiser momentum carries into the next round. More momentum fits the samples sooner, so sums reveal more about them; private runs therefore get 0.5",
+          Settings::serverMomentum);
   public static final Setting<Integer> EVALUATE_EVERY =
       addFixed(
           "evaluation.every",
@@ -500,7 +515,7 @@ public final class Settings {
   public static final Setting<Double> MAX_DECREASE =
       addFixed(
           "pruning.max-decrease",
-          number("a number from 0 to below 1", x -> x >= 0 && x < 1),
+          BELOW_ONE,
           0.3,
           "Share of a layer's weights that a decision in round 0 may remove; measured costs may double it, up to 0.5");
 
@@ -708,16 +723,24 @@ public final class Settings {
     return !DataSettings.hasTarget(run) ? 0.1 : DataSettings.haveRamps(run) ? 0.05 : 0.01;
   }
 
+  /** Private runs get less, because with 0.8 their sums reveal clearly more (docs/privacy.md). */
+  private static double serverMomentum(TrainingRun run) {
+    if (run.getTraining().getServerOptimiser() != ServerOptimiser.MOMENTUM) {
+      return 0;
+    }
+    return run.getPrivacy() == null ? 0.8 : 0.5;
+  }
+
   private static double serverLearningRate(TrainingRun run) {
     if (RunDefinition.hasDifferentialPrivacy(run)) {
       // Noise calls for small steps, and for smaller ones in networks with wider layers.
       return isTabular(run) ? 0.02 : 0.007;
     }
-    double ofTiny = run.getArchitecture().getInputShape().getFirst() == 1 ? 0.02 : 0.015;
     // A plain rate must stay below 2. At 2, the model would oscillate forever around an optimum
     // that agents reach within one round.
     return switch (run.getTraining().getServerOptimiser()) {
-      case ADAM -> isTiny(run) ? ofTiny : 0.03;
+      case ADAM -> 0.03;
+      case MOMENTUM -> 1;
       case PLAIN -> DataSettings.haveRamps(run) ? 1.5 : 1;
     };
   }
@@ -913,7 +936,7 @@ public final class Settings {
    * Whether the first layer shares its weights across many positions of a sample. A linear first
    * layer does not, and dividing a neuron's weight update by its bias update exposes any sample
    * that dominates it. Faster training exposes more samples, because the model soon fits all the
-   * others. So such networks get fewer local steps and no Adam by default.
+   * others. So such networks get fewer local steps by default, and no momentum in private runs.
    */
   public static boolean beginsWithConvolution(TrainingRun run) {
     return has(run, network -> network.outputPositions()[0] > 1);

@@ -1,9 +1,13 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.data.DataKind;
+import io.coppice.engine.Network;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.Device;
 import io.coppice.run.Disclosure;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Problems;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
@@ -11,6 +15,7 @@ import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.LocalTraining;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateWeights;
 import java.util.List;
@@ -37,7 +42,23 @@ public final class FedAvg extends NetworkAlgorithm {
 
   @Override
   public List<Setting<?>> dependentDefaults() {
-    return List.of(Settings.BITS.otherwise(FedAvg::bits));
+    return List.of(
+        Settings.MAX_GRADIENT_NORM.otherwise(
+            run -> hasUsualSteps(run) ? LocalTrainer.DEFAULT_MAX_NORM : Network.UNCLIPPED),
+        Settings.SERVER_OPTIMISER.otherwise(FedAvg::optimiser),
+        Settings.BITS.otherwise(FedAvg::bits));
+  }
+
+  /** Whether clipping and momentum apply. Tables and partners' scripts have their own recipes. */
+  private static boolean hasUsualSteps(TrainingRun run) {
+    return ImportedNetwork.hasLayers(run) && TrainingPlan.dataKind(run) != DataKind.TABLE;
+  }
+
+  /** Momentum, unless {@link SumRules} forbids it. */
+  private static ServerOptimiser optimiser(TrainingRun run) {
+    return Settings.beginsWithConvolution(run) || (hasUsualSteps(run) && run.getPrivacy() == null)
+        ? ServerOptimiser.MOMENTUM
+        : ServerOptimiser.PLAIN;
   }
 
   static int bits(TrainingRun run) {

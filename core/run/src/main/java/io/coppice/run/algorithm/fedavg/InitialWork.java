@@ -51,7 +51,8 @@ record InitialWork(TrainingPlan run, String agentId, ClientWork.Turn turn) {
             stage.getStableDecisions(),
             run.prunesNothing() ? 0 : run.definition().getPruning().getMaxDecrease(),
             training.getBatchSize(),
-            training.getLearningRate());
+            training.getLearningRate(),
+            training.getMaxGradientNorm());
     AtomicLong start = new AtomicLong();
     InitialPruningProgress.Builder done = InitialPruningProgress.newBuilder().setAgentId(agentId);
     InitialPruner.Progress progress =

@@ -1,5 +1,6 @@
 package io.coppice.run.algorithm.fedavg;
 
+import io.coppice.engine.Network;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Problems;
 import io.coppice.run.SettingType;
@@ -57,6 +58,12 @@ final class SumRules {
             + " training.learning-rate, or the sum could show single samples.",
         training.getBatchSize(),
         MIN_BATCH);
+    double maxNorm = training.getMaxGradientNorm();
+    rules.expect(
+        maxNorm == Network.UNCLIPPED || maxNorm >= 1,
+        Settings.MAX_GRADIENT_NORM,
+        "training.max-gradient-norm is %s; in a private run it must be 0 or at least 1, or rounding could leave only the values of unusual samples.",
+        maxNorm);
     if (RunDefinition.allowsOwnLoops(run)) {
       double widest = RunDefinition.coarsestUnit(run) * 0x1p30 / run.getTrustedKeys().size();
       rules.expect(

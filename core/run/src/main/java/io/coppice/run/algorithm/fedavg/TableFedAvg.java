@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
@@ -64,6 +65,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
     return List.of(
         Settings.LEARNING_RATE.otherwise(TableFedAvg::learningRate),
         Settings.LEARNING_RATE_DECAY.otherwise(_ -> 1.0), // it has a schedule of its own
+        Settings.MAX_GRADIENT_NORM.otherwise(_ -> LocalTrainer.DEFAULT_MAX_NORM),
         Settings.RANGE.otherwise(run -> RANGE * run.getTraining().getLearningRate()),
         Settings.BITS.otherwise(FedAvg::bits),
         Settings.IMPORTANCE_ENCODING.otherwise(

@@ -3,7 +3,7 @@ package io.coppice.run.algorithm.fedavg;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CappedError;
-import io.coppice.learning.training.ClippedTrainer;
+import io.coppice.learning.training.LocalTrainer;
 import io.coppice.learning.training.LocalUpdate;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
@@ -35,7 +35,6 @@ final class TableWork implements ClientWork {
   private final Optional<Dataset> heldOut;
   private final Device device;
 
-  private final ClippedTrainer trainer;
   private final ImportanceSum importance;
 
   TableWork(TrainingPlan run, String agentId, AgentData data, Device device) {
@@ -45,7 +44,6 @@ final class TableWork implements ClientWork {
     this.train = data.train().cached();
     this.heldOut = data.holdOut().map(Dataset::cached);
     this.device = device;
-    this.trainer = new ClippedTrainer(run.architecture(), run.loss(), training.getBatchSize());
     this.importance = new ImportanceSum(run);
   }
 
@@ -56,10 +54,10 @@ final class TableWork implements ClientWork {
 
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
-    return Optional.of(device.compute(() -> update(model, turn)));
+    return Optional.of(device.train(run, trainer -> update(model, trainer, turn)));
   }
 
-  private ClientUpdate update(RunModel model, Turn turn) {
+  private ClientUpdate update(RunModel model, LocalTrainer trainer, Turn turn) {
     long start = System.nanoTime();
     int round = model.nextRound();
     float[] errors =
@@ -70,6 +68,7 @@ final class TableWork implements ClientWork {
         trainer.train(
             train,
             samples(round),
+            training.getLocalSteps(),
             model.parameters(),
             model.mask(),
             run.learningRate(round),

@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class ClippedTrainerTest {
+class ClippingTest {
 
   private static final Architecture NETWORK = new Architecture("tabular", 4, 1, 1, 2);
   private static final Loss LOSS = Loss.SOFTMAX_CROSS_ENTROPY;
@@ -21,7 +21,7 @@ class ClippedTrainerTest {
       Mask.ofNonZero(NETWORK.layout(), Numbers.floats(NETWORK.layout().size(), i -> i % 3));
 
   private final float[] model = InitialParameters.of(NETWORK, 1);
-  private final ClippedTrainer trainer = new ClippedTrainer(NETWORK, LOSS, 2);
+  private final LocalTrainer trainer = new LocalTrainer(NETWORK, LOSS, 2, 2);
 
   private static Dataset rows(float size) {
     float[] row = {size, -size, size, 0};
@@ -31,7 +31,7 @@ class ClippedTrainerTest {
 
   private float[] delta(float size, float[] importance, int... samples) {
     return trainer
-        .train(rows(size), samples, model, MASK, 0.1, importance, () -> true)
+        .train(rows(size), samples, samples.length / 2, model, MASK, 0.1, importance)
         .activeDelta();
   }
 
