@@ -33,11 +33,32 @@ public final class Lamp {
     ParameterLayout layout = mask.layout();
     SmallestWeights.checkDensity(density);
     SmallestWeights.checkLength("parameters", parameters, layout);
-    int[] scores = new int[Arrays.stream(mask.keptPerLayer()).sum()];
-    int surplus = scores.length - (int) Math.round(density * layout.prunableSize());
-    if (surplus <= 0) {
-      return mask;
+    int wanted = (int) Math.round(density * layout.prunableSize());
+    return mask.kept() <= wanted
+        ? mask
+        : keep(shortlist(mask, parameters, wanted), parameters, wanted);
+  }
+
+  /**
+   * Drops most of a layer that has far more weights than the whole result, so that they need not be
+   * sorted. That changes no other score, because a score depends only on larger weights.
+   */
+  private static Mask shortlist(Mask mask, float[] parameters, int wanted) {
+    List<BitSet> layers = new ArrayList<>();
+    for (ParameterTensor weight : mask.layout().prunable()) {
+      BitSet active = mask.bits(layers.size());
+      double surplus = 1 - (wanted + 1.0) / active.cardinality();
+      layers.add(
+          surplus > 0.5 ? SmallestWeights.largest(weight, active, parameters, surplus) : active);
     }
+    return Mask.of(mask.layout(), layers);
+  }
+
+  private static Mask keep(Mask mask, float[] parameters, int wanted) {
+    ParameterLayout layout = mask.layout();
+    int[] scores = new int[mask.kept()];
+    int surplus = scores.length - wanted;
+
     List<Ranking> rankings = new ArrayList<>();
     for (int layer = 0, next = 0; layer < layout.prunable().size(); layer++) {
       rankings.add(new Ranking(layout.prunable().get(layer), mask.bits(layer), parameters));

@@ -76,7 +76,9 @@ public final class Mask {
     for (ParameterTensor weight : layout.prunable()) {
       BitSet bits = new BitSet(weight.size());
       for (int i = 0; i < weight.size(); i++) {
-        bits.set(i, parameters[weight.offset() + i] != 0);
+        if (parameters[weight.offset() + i] != 0) {
+          bits.set(i);
+        }
       }
       if (bits.isEmpty()) {
         bits.set(0, weight.size());

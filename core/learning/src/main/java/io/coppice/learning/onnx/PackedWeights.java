@@ -142,8 +142,10 @@ public final class PackedWeights {
     float[] byRow = new float[weights.length];
     BitSet active = new BitSet();
     for (int i = 0; i < weights.length; i++) {
-      byRow[place.applyAsInt(i)] = weights[i];
-      active.set(i, weights[i] != 0);
+      if (weights[i] != 0) {
+        byRow[place.applyAsInt(i)] = weights[i];
+        active.set(i);
+      }
     }
     QuantisedWeights rounded = QuantisedWeights.of(byRow, matrix.rows, precision);
     IntUnaryOperator level = place.andThen(i -> rounded.levels()[i]);

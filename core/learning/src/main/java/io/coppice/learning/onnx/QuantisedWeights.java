@@ -1,6 +1,5 @@
 package io.coppice.learning.onnx;
 
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.stream.IntStream;
 
@@ -43,16 +42,21 @@ public record QuantisedWeights(short[] levels, float[] scales) {
     double[] errors = new double[weights.length / rows];
     for (int row = 0; row < rows; row++) {
       int first = row * errors.length;
-      scales[row] = MIN_SCALE;
+      float largest = 0;
       for (int i = 0; i < errors.length; i++) {
-        scales[row] = Math.max(scales[row], Math.abs(weights[first + i]) / highest);
+        largest = Math.max(largest, Math.abs(weights[first + i]));
       }
+      scales[row] = Math.max(MIN_SCALE, largest / highest);
+      double netError = 0;
       for (int i = 0; i < errors.length; i++) {
         double exact = (double) weights[first + i] / scales[row];
         levels[first + i] = (short) Math.round(exact);
         errors[i] = exact - levels[first + i];
+        netError += errors[i];
       }
-      cancel(errors, levels, first);
+      if (Math.round(netError) != 0) {
+        cancel(Math.round(netError), errors, levels, first);
+      }
     }
     return new QuantisedWeights(levels, scales);
   }
@@ -62,8 +66,7 @@ public record QuantisedWeights(short[] levels, float[] scales) {
    * Inputs are positive after a ReLU, so a net error would shift the output (Guo et al., "SQuant",
    * 2022).
    */
-  private static void cancel(double[] errors, short[] levels, int first) {
-    long excess = Math.round(Arrays.stream(errors).sum());
+  private static void cancel(long excess, double[] errors, short[] levels, int first) {
     int step = Long.signum(excess);
     IntStream.range(0, errors.length)
         .filter(i -> step * errors[i] > CLOSE_CALL)

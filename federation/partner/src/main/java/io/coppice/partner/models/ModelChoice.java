@@ -187,10 +187,12 @@ record ModelChoice(
 
   private Optional<String> doubt(TrainedModel judge, TrainedModel offered) throws IOException {
     try {
-      if (new Predictions(offered, own).labelled().length == 0) {
+      Predictions predictions = new Predictions(offered, own);
+      if (predictions.labelled().length == 0) {
         return Optional.of("none of your labels is a class of the model.");
       }
-      Optional<List<Integer>> pair = new Predictions(judge, own).swappedLabels();
+      Optional<List<Integer>> pair =
+          (judge.equals(offered) ? predictions : new Predictions(judge, own)).swappedLabels();
       if (pair.isEmpty()) {
         return damage().map(why -> "they may be damaged. " + why);
       }
