@@ -12,7 +12,6 @@ import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
@@ -56,6 +55,16 @@ public final class LabelCheck {
    */
   public static Optional<Diagnostic> doubt(
       EventLog log, RunView view, TrainingPlan agreed, Dataset data) {
+    return doubt(
+        view, () -> TrainedModels.of(log, view.run(), TrainedModels.best(log, view)), agreed, data);
+  }
+
+  /**
+   * Like {@link #doubt(EventLog, RunView, TrainingPlan, Dataset)}, without downloading the best
+   * model.
+   */
+  public static Optional<Diagnostic> doubt(
+      RunView view, Supplier<TrainedModel> best, TrainingPlan agreed, Dataset data) {
     TrainingPlan run = view.run();
     Optional<ClassMetrics> common =
         view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
@@ -65,10 +74,11 @@ public final class LabelCheck {
         || !run.layout().equals(agreed.layout())) {
       return Optional.empty();
     }
-    RunModel model = TrainedModels.best(log, view);
+    TrainedModel model = best.get();
     List<String> classes = run.dataSpec().classes();
     try {
-      Evaluator evaluator = run.evaluator();
+      Evaluator evaluator =
+          new Evaluator(model.architecture(), run.loss()).calibrated(run.logitOffsets());
       Dataset fitted = agreed.preprocessToTrain(data);
       Metrics own =
           evaluator
@@ -76,8 +86,7 @@ public final class LabelCheck {
                   model.parameters(), model.mask(), fitted.subset(some(fitted.size(), MAX_SAMPLES)))
               .metrics();
       return doubt((ClassMetrics) own, common.get(), classes)
-          .map(
-              what -> withRemedy(warning(run.id(), what), TrainedModels.of(log, run, model), data));
+          .map(what -> withRemedy(warning(run.id(), what), model, data));
     } catch (IllegalArgumentException e) {
       return Optional.of(
           Diagnostic.info(

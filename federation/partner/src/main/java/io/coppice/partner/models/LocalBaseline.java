@@ -208,7 +208,9 @@ public final class LocalBaseline {
     Dataset train = data.usable().orElseThrow(CancellationException::new); // retried later
     ModelCard common = knowing(card, run, sum, train);
     Optional<Diagnostic> doubt =
-        run.continuesFrom().isEmpty() ? LabelCheck.doubt(log, view, run, train) : Optional.empty();
+        run.continuesFrom().isEmpty()
+            ? LabelCheck.doubt(view, card::model, run, train)
+            : Optional.empty();
     doubt.ifPresent(say);
     boolean isWarned = doubt.filter(line -> line.code().equals(LabelCheck.SWAPPED)).isPresent();
     Notifier once =
