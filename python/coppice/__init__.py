@@ -187,6 +187,7 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     The file is compressed, so the zeros of a pruned network take little space.
 
     Of frozen tensors, only names and digests are written. With them, partners check that they hold the same values.
+    A module's embedding tables are marked, so that no run prunes them. A state_dict does not show which they are.
 
     A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
 
@@ -210,4 +211,5 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
             name: vector[network.slices[name]].reshape(shape) for name, shape in network.shapes().items()}
         for name, digest in network.digests().items():
             arrays[f"frozen:{name}"] = np.frombuffer(bytes.fromhex(digest), np.uint8)  # as WeightsFile.java reads it
+        arrays |= {f"embedding:{name}": np.ones(1, np.uint8) for name in network.embeddings()}
         np.savez_compressed(file, **arrays)

@@ -123,6 +123,14 @@ class Network:
             if isinstance(value, nn.Parameter) and value.dim() and not name.endswith(WEIGHT_NORM) else [value.numel()]
             for name, value in self.tensors.items()}
 
+    def embeddings(self) -> list[str]:
+        """The embedding tables, which are never pruned. Learned positions and class tokens count, too."""
+        tables = {
+            id(module.weight) for module in self.model.modules() if isinstance(module, (nn.Embedding, nn.EmbeddingBag))}
+        return [
+            name for name, value in self.parameters().items()
+            if id(value) in tables or (value.dim() == 3 and len(value) == 1 and "weight" not in name)]
+
     def arrange(self, definition: list[Record]) -> str | None:
         """Takes the order of a run's definition. Returns what does not fit."""
         shapes = {self._name(tensor): tensor["shape"] for tensor in definition}

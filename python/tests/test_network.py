@@ -28,7 +28,8 @@ def test_the_frozen_tensor_that_differs_is_named(name: str, tmp_path: Path) -> N
     coppice.save(nn.DataParallel(partly_frozen()), tmp_path / "net.npz")
     saved = np.load(tmp_path / "net.npz")
     run = {"frozen": [
-        {"name": key.removeprefix("frozen:"), "sha256": saved[key].tobytes().hex()} for key in saved if ":" in key]}
+        {"name": key.removeprefix("frozen:"), "sha256": saved[key].tobytes().hex()}
+        for key in saved if key.startswith("frozen:")]}
     model = partly_frozen()
     model(samples()[:][0])  # changes counters and statistics
     assert "3.weight" in saved and frozen_fault(Network(model).digests(), run) is None
@@ -115,3 +116,14 @@ def test_pruned_model_is_a_small_file(tmp_path: Path) -> None:
     coppice.save(model, tmp_path / "pruned.npz")
     assert (tmp_path / "pruned.npz").stat().st_size < model.weight.nbytes / 5
     assert np.array_equal(np.load(tmp_path / "pruned.npz")["weight"], model.weight.detach())
+
+
+def test_embedding_tables_are_marked_even_if_a_linear_layer_shares_them(tmp_path):
+    model = nn.ModuleDict({"head": nn.Linear(4, 9), "words": nn.Embedding(9, 4), "conv": nn.Conv1d(4, 1, 3)})
+    model.words.weight = model.head.weight
+    model.positions = nn.Parameter(torch.zeros(1, 5, 4))
+
+    coppice.save(model, tmp_path / "net.npz")
+
+    assert {key for key in np.load(tmp_path / "net.npz") if ":" in key} == {
+        "embedding:head.weight", "embedding:positions"}

@@ -29,6 +29,9 @@ public record WeightsFile(
    */
   private static final String FROZEN = "frozen:";
 
+  /** The prefix of the arrays with which {@code coppice.save} marks embedding tables. */
+  private static final String EMBEDDING = "embedding:";
+
   private static final String ENDING = ".npz";
 
   private static final Map<String, Role> ROLES =
@@ -58,8 +61,8 @@ public record WeightsFile(
       NumpyArray array = arrays.read(name);
       if (name.startsWith(FROZEN)) {
         frozen.put(name.substring(FROZEN.length()), hex(array.numbers()));
-      } else {
-        add(builder, name, array.shape());
+      } else if (!name.startsWith(EMBEDDING)) {
+        add(builder, name, array.shape(), arrays.names().contains(EMBEDDING + name));
         names.add(name);
         values.add(array.numbers());
       }
@@ -90,11 +93,16 @@ public record WeightsFile(
    * such as {@code weight_ih_l0}, becomes a layer of its own.
    */
   public static void add(ParameterLayout.Builder layout, String name, int[] shape) {
+    add(layout, name, shape, /* isEmbedding= */ false);
+  }
+
+  private static void add(
+      ParameterLayout.Builder layout, String name, int[] shape, boolean isEmbedding) {
     int dot = name.lastIndexOf('.');
     Role role = dot < 1 ? null : ROLES.get(name.substring(dot + 1));
     String layer = role == null ? name : name.substring(0, dot);
     List<Integer> sizes = shape.length == 0 ? List.of(1) : Arrays.stream(shape).boxed().toList();
-    boolean prunable = (role == null || role == Role.WEIGHT) && shape.length > 1;
+    boolean prunable = (role == null || role == Role.WEIGHT) && shape.length > 1 && !isEmbedding;
     layout.add(layer, role == null ? Role.WEIGHT : role, sizes, prunable);
   }
 }
