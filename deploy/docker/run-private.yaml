@@ -1,8 +1,7 @@
 # The run that deploy/docker/private.yml starts: like run.yaml, but with secure aggregation.
-# It has more rounds, because PruneFL needs them to save traffic in a private run.
 run: digits-private
 seed: 1
-rounds: 100
+rounds: 50
 
 privacy:                  # nobody can read a single agent's update: docs/privacy.md
   partners: partners/partners.txt
@@ -22,9 +21,8 @@ training:
   learning-rate: 0.1
 
 pruning:
-  policy: prunefl
-  reconfigure-every: 10
-  initial: false          # the density starts at 1, so you can watch it fall
+  policy: prunefl         # in a private run, it starts sparse and grows
+  density: 0.2
 
 evaluation:
   every: 5

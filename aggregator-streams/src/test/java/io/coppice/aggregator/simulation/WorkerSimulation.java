@@ -118,7 +118,9 @@ final class WorkerSimulation implements AutoCloseable {
     Kind kind =
         switch (Math.floorMod(seed, 3)) {
           case 0 -> Kind.values()[Math.floorMod(seed / 3, Kind.PRIVATE.ordinal())];
-          case 1 -> Math.floorMod(seed / 3, 3) == 2 ? Kind.MAGNITUDE : Kind.PRIVATE;
+          case 1 ->
+              List.of(Kind.PRIVATE, Kind.PROBE, Kind.MAGNITUDE, Kind.PRIVATE)
+                  .get(Math.floorMod(seed / 3, 4));
           default -> Kind.NOISY;
         };
     workers = new Workers(kind, log, random, disk);

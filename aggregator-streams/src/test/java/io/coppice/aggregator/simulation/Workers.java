@@ -75,6 +75,7 @@ final class Workers {
     LARGE,
     PRIVATE,
     MAGNITUDE,
+    PROBE,
     NOISY
   }
 
@@ -131,12 +132,14 @@ final class Workers {
       }
       case LARGE -> run.getParticipation().setExpectedAgents(RunDefinition.LARGE_AGENTS);
       case PRIVATE -> makePrivate(run).setShardValues(ONE_SHARD);
-      case MAGNITUDE -> {
+      case MAGNITUDE, PROBE -> {
         makePrivate(run).setShardValues(ONE_SHARD).setRounds(6);
         run.getTraining().setLongSums(LongSums.SKIP_LATER);
-        run.getPruning().setPolicy("magnitude");
+        run.getPruning().setPolicy(kind == Kind.PROBE ? "probe" : "magnitude");
+        run.getPruning().setStartDensity(kind == Kind.PROBE ? 0.1 : null);
+        run.getTraining().setMaxGradientNorm(2);
         run.getPruning().setTargetDensity(0.3);
-        run.getPruning().setDecisions(MaskPolicy.named("magnitude").schedule(run.build()));
+        run.getPruning().setDecisions(MaskPolicy.of(run.build()).schedule(run.build()));
       }
       case NOISY -> {
         TrainingRun noisy = Partners.withNoise(makePrivate(run).build(), 3);

@@ -128,7 +128,7 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,iterative      | --policies: There is no pruning policy 'iterative'; choose from magnitude, none, prunefl, snip, surgeon, units.
+          --policies snip,iterative      | --policies: There is no pruning policy 'iterative'; choose from magnitude, none, probe, prunefl, snip, surgeon, units.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
           --policies prunefl,magnitude --rounds 5 | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.

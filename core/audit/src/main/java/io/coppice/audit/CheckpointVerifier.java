@@ -1,6 +1,7 @@
 package io.coppice.audit;
 
 import io.coppice.common.encoding.Encoding;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.protocol.ledger.ModelRules;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
@@ -86,7 +87,8 @@ final class CheckpointVerifier implements AutoCloseable {
     int index = shard.getShard();
     ByteBuffer due =
         Encoding.FLOAT32.encode(model, run.shards().from(index), shard.getValueCount());
-    int differs = due.mismatch(shard.getValues());
+    float[] found = ZeroRuns.decodeFloats(shard.getValues(), shard.getValueCount());
+    int differs = due.mismatch(Encoding.FLOAT32.encode(found, 0, found.length));
     if (differs >= 0) {
       throw Violation.at(
           record,

@@ -6,6 +6,7 @@ import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.Checkpoints;
+import io.coppice.run.model.InitialModel;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import java.util.HashMap;
@@ -24,7 +25,7 @@ final class InitialVerifier {
    */
   static float[] read(EvidenceSource source, TrainingPlan run) {
     if (run.definition().getModel() == null) {
-      return run.initialParameters();
+      return InitialModel.ofSeed(run);
     }
     int partitions = source.partitions(Topic.MODELS);
     Checkpoints.Collector found = new Checkpoints.Collector();

@@ -139,17 +139,18 @@ class VerifiedModelsTest {
   @Test
   void sumThatWasTakenOnTrustNeverCountsAsVerified() throws Exception {
     open("fedavg-private");
+    int round = last - 1; // no mask decision follows, which would expose the forgery sooner
     MemoryEvidence genuine = log.copy();
-    Lineage.Replay expected = uncached(0);
-    forgeSum(0);
-    assertThatThrownBy(() -> replay(0, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
-    assertThat(files()).as("the forged model").hasSize(1);
-    assertThatThrownBy(() -> replay(0, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
-    assertThatThrownBy(() -> replay(0, Updates.ALL)).isInstanceOf(Violation.class);
-    cutLedgerBefore(1); // hides the signatures that contradict the model
-    assertThatThrownBy(() -> replay(0, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
+    Lineage.Replay expected = uncached(round);
+    forgeSum(round);
+    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
+    assertThat(files()).as("the models up to the forged one").hasSize(round + 1);
+    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
+    assertThatThrownBy(() -> replay(round, Updates.ALL)).isInstanceOf(Violation.class);
+    cutLedgerBefore(last); // hides the signatures that contradict the model
+    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
     log = genuine;
-    assertSame(replay(0, Updates.UNCONFIRMED), expected);
+    assertSame(replay(round, Updates.UNCONFIRMED), expected);
   }
 
   @Test

@@ -24,6 +24,7 @@ import static io.coppice.run.settings.Settings.LEARNING_RATE;
 import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
+import static io.coppice.run.settings.Settings.MAX_TRAFFIC;
 import static io.coppice.run.settings.Settings.PARTICIPANTS;
 import static io.coppice.run.settings.Settings.PARTNERS;
 import static io.coppice.run.settings.Settings.PARTNER_PATIENCE;
@@ -37,6 +38,7 @@ import static io.coppice.run.settings.Settings.SERVER_LEARNING_RATE;
 import static io.coppice.run.settings.Settings.SERVER_MOMENTUM;
 import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 import static io.coppice.run.settings.Settings.SHARE;
+import static io.coppice.run.settings.Settings.START_DENSITY;
 import static io.coppice.run.settings.Settings.STATISTICS_EPSILON;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import static io.coppice.run.settings.Settings.UPDATE_WEIGHTS;
@@ -52,7 +54,6 @@ import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
-import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.UnitPruning;
@@ -287,12 +288,20 @@ public final class Continuation {
   /** The settings of an earlier run that do not suit the draft. */
   private static Set<Setting<?>> dropped(RunDraft draft, TrainingRun run) {
     Set<Setting<?>> dropped =
-        new HashSet<>(List.of(EPSILON, STATISTICS_EPSILON, VALIDATION_ROUNDS, CALIBRATION_ROUNDS));
+        new HashSet<>(
+            List.of(
+                EPSILON,
+                STATISTICS_EPSILON,
+                VALIDATION_ROUNDS,
+                CALIBRATION_ROUNDS,
+                START_DENSITY,
+                MAX_TRAFFIC));
     if (draft.facts().members().isPresent() && draft.isPrivate()) {
       dropped.addAll(MEMBERS);
     }
     if (!draft.is(POLICY, run.getPruning().getPolicy())
-        || changes(draft, run, DENSITY, MAX_DENSITY)) {
+        || changes(draft, run, DENSITY, MAX_DENSITY)
+        || draft.given().has(MAX_TRAFFIC)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
     }
     if (isCut(run) && !draft.cutsUnits()) {
@@ -367,6 +376,9 @@ public final class Continuation {
               "The model keeps its present size, because too few rounds are left to prune."));
       return rest.with(POLICY, RunDefinition.NO_PRUNING);
     }
+    if (policy.needsDensity()) {
+      rest = rest.with(DENSITY, definition.getPruning().getTargetDensity());
+    }
     return rest.with(POLICY, policy.name());
   }
 
@@ -376,9 +388,6 @@ public final class Continuation {
    * units}) continues only if the user chose its target size.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
-    if (PruningDefaults.asksForMagnitude(draft, earlier)) {
-      return draft.given().get(POLICY).orElse(Magnitude.NAME);
-    }
 
     boolean cuts =
         isCut(earlier) && !SizeLimit.of(earlier).isSet() && !PruningDefaults.areIn(earlier);

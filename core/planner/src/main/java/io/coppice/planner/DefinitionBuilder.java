@@ -19,13 +19,14 @@ import io.coppice.run.Problem;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.solve.Solve;
-import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.Probing;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Architecture;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.LocalTraining;
@@ -64,6 +65,12 @@ record DefinitionBuilder(RunDraft draft) {
     refuse(DefinitionValidator.problems(run));
     refuse(DefinitionValidator.refusals(run));
     if (run.getPrivacy() != null) {
+      if (run.getPruning().getDecisions().getUpload() != DecisionUpload.NOTHING) {
+        throw error(
+            POLICY,
+            "Policy %s needs uploads of importance, which private runs do not have; choose another, such as probe."
+                .formatted(policy.name()));
+      }
       Integer asked = run.getParticipation().getParticipants();
       if (asked != null && asked < run.getPrivacy().getQuorum()) {
         throw error(
@@ -94,12 +101,10 @@ record DefinitionBuilder(RunDraft draft) {
       return "A pretrained network is cut to --max-size and --max-macs; leave %s out."
           .formatted(setting);
     }
-    String other = PruneFl.NAME;
-    if (setting.equals(Settings.DENSITY) && draft.hasDifferentialPrivacy()) {
-      other = Magnitude.NAME; // PruneFL's importance scores are not differentially private
-    }
-    return "pruning.policy %s does not use %s; leave it out, or use --pruning %s."
-        .formatted(policy, setting, other);
+    boolean needsOpenRun = draft.isPrivate() && !MaskPolicy.named(Probing.NAME).uses(setting);
+    String other = setting.equals(Settings.START_DENSITY) ? Probing.NAME : PruneFl.NAME;
+    return "pruning.policy %s does not use %s; leave it out%s."
+        .formatted(policy, setting, needsOpenRun ? "" : ", or use --pruning " + other);
   }
 
   /**

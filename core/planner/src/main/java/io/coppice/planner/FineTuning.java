@@ -9,6 +9,7 @@ import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
@@ -33,6 +34,7 @@ final class FineTuning {
         || draft.inherits(LEARNING_RATE)
         || draft.ofAlgorithm(LEARNING_RATE).isPresent()
         || draft.cutsUnits()
+        || draft.policy().filter(MaskPolicy::needsDensity).isPresent()
         || draft.get(DENSITY).or(() -> draft.get(MAX_DENSITY)).isPresent()
         || draft.facts().purpose() == Purpose.COMPARISON
         || draft.solves()) {
@@ -70,5 +72,12 @@ final class FineTuning {
   /** Whether a run uses the {@link #RATE} for fine-tuning. */
   static boolean isIn(TrainingRun run) {
     return suits(run) && RATE.isIn(run);
+  }
+
+  /** Restores the usual rate, once a later step has decided to prune the model. */
+  static void undo(RunDraft draft) {
+    if (draft.chosen(LEARNING_RATE).filter(RATE.value()::equals).isPresent()) {
+      draft.forget(LEARNING_RATE);
+    }
   }
 }

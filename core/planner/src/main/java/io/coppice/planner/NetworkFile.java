@@ -17,6 +17,7 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.VanishingSignal;
 import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -101,19 +102,18 @@ final class NetworkFile {
   }
 
   /** Warns if the initial weights of the user's network are too small for its depth. */
-  static Optional<Diagnostic> aboutInitialisation(RunDraft draft, TrainingRun run) {
-    return path(draft.given())
-        .map(_ -> run.getModel())
+  static void checkInitialisation(RunDraft draft) {
+    path(draft.given())
+        .map(_ -> new DefinitionBuilder(draft).before(Settings.NETWORK).getModel())
         .flatMap(ImportedNetwork::layers)
-        .flatMap(
-            network ->
-                VanishingSignal.in(network.stack(), Pretrained.parameters(draft).orElseThrow()));
+        .flatMap(network -> VanishingSignal.in(network.stack(), draft.parameters().orElseThrow()))
+        .ifPresent(draft::tell);
   }
 
   /** Says whether the zeros in the user's initial weights count as pruned; empty without any. */
   static Optional<Diagnostic> aboutZeros(RunDraft draft, TrainingRun run) {
     Optional<Path> file = draft.given().get(FILE);
-    if (file.isEmpty() || run.getModel() == null) {
+    if (file.isEmpty() || run.getModel() == null || run.getPruning().getStartDensity() != null) {
       return Optional.empty();
     }
     double density = ImportedNetwork.density(run);
@@ -123,7 +123,7 @@ final class NetworkFile {
               "%s counts as pruned, so the run starts at density %s. Its zeros stay zero, unless the pruning policy regrows them. If they are to learn, replace them by 1e-12.",
               file.get().getFileName(), Figures.decimals(density, 4)));
     }
-    float[] parameters = Pretrained.parameters(draft).orElseThrow();
+    float[] parameters = draft.parameters().orElseThrow();
     List<String> withZeros = new ArrayList<>();
     long zeros = 0;
     for (ParameterTensor weight : ImportedNetwork.layout(run.getModel()).prunable()) {

@@ -196,7 +196,8 @@ public final class Overrides {
    * use.
    */
   public Overrides withPolicy(String name) {
-    MaskPolicy policy = MaskPolicy.named(name);
+    MaskPolicy policy =
+        MaskPolicy.named(isPrivate() ? MaskPolicy.named(name).inPrivateRuns() : name);
     Set<Setting<?>> unused =
         new HashSet<>(List.of(IMPORTANCE_ENCODING, Settings.MAX_SIZE, Settings.MAX_MACS));
     get(Settings.COST)
@@ -204,6 +205,7 @@ public final class Overrides {
         .ifPresent(_ -> unused.add(Settings.COST));
     policy.settings().forEach(unused::remove);
     if (name.equals(RunDefinition.NO_PRUNING)) { // a comparison adds the warm start in a second run
+      unused.addAll(List.of(Settings.START_DENSITY, Settings.MAX_TRAFFIC));
       given.keySet().stream()
           .filter(one -> one.isIn(Settings.INITIAL_PRUNING.key()))
           .forEach(unused::add);

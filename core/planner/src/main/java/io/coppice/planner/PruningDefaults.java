@@ -22,7 +22,6 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.PruneFl;
@@ -68,13 +67,6 @@ final class PruningDefaults {
 
   private PruningDefaults() {}
 
-  /** Whether the user wants a density for a network of which Coppice has only the weights. */
-  static boolean asksForMagnitude(RunDraft draft, TrainingRun run) {
-    return draft.get(DENSITY).isPresent()
-        && draft.get(MAX_DENSITY).isEmpty()
-        && !ImportedNetwork.hasLayers(run);
-  }
-
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork()
         || draft.solves()
@@ -83,10 +75,7 @@ final class PruningDefaults {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
-    if (asksForMagnitude(draft, run)) {
-      draft.choose(POLICY, Magnitude.NAME, "it reaches a given density without extra uploads");
-      return;
-    }
+
     // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
     boolean isSmall =
         draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
@@ -99,6 +88,13 @@ final class PruningDefaults {
       } catch (IllegalArgumentException _) {
         // The network does not fit its data, and the validator will say why.
       }
+    }
+    boolean isUnasked =
+        !draft.given().has(POLICY, DENSITY, MAX_DENSITY) && !draft.is(INITIAL_PRUNING, true);
+    if (isUnasked
+        && !draft.cutsUnits()
+        && InitialWeights.of(draft, run) == InitialWeights.TRAINED) {
+      take(draft, none("the weights are trained already, so they are pruned only on request"));
     }
   }
 
@@ -120,12 +116,7 @@ final class PruningDefaults {
     if (!policy.needsDensity()) {
       return Optional.empty();
     }
-    double start =
-        draft
-            .facts()
-            .previous()
-            .map(previous -> previous.mask().density())
-            .orElseGet(() -> ImportedNetwork.density(run));
+    double start = DensityDefaults.present(draft, run);
     TrainingPlan plan = TrainingPlan.of(run, 0);
     double end = policy.densityAfter(plan, plan.decisions().last(), start).most();
     // The margin allows for rounding to whole weights.
@@ -139,7 +130,10 @@ final class PruningDefaults {
             start));
   }
 
-  /** Warns of settings for PruneFL in a run that has got another policy by default. */
+  /**
+   * Warns of settings for PruneFL in a run that has got another policy by default, or because it is
+   * private.
+   */
   static Stream<Diagnostic> unusedSettings(RunDraft draft, TrainingRun run) {
     MaskPolicy policy = MaskPolicy.of(run);
     if (draft.facts().purpose() == Purpose.COMPARISON) {
@@ -147,7 +141,9 @@ final class PruningDefaults {
     }
     return Stream.<Setting<?>>of(RECONFIGURE_EVERY, MAX_DECREASE, HALF_LIFE, IMPORTANCE_ROUNDS)
         .filter(setting -> !policy.uses(setting))
-        .filter(setting -> !draft.given().has(POLICY) && draft.isChanged(setting, run))
+        .filter(
+            setting ->
+                (draft.isPrivate() || !draft.given().has(POLICY)) && draft.isChanged(setting, run))
         .map(setting -> new DefinitionBuilder(draft).unused(setting, policy.name()))
         .map(sentence -> Diagnostic.warning("unused-setting", "%s", sentence));
   }
@@ -258,6 +254,9 @@ final class PruningDefaults {
   }
 
   private static List<Choice<?>> fallback(TrainingRun run, String reason) {
+    if (run.getPrivacy() != null) {
+      return none(reason + "; --density or --max-traffic would prune single weights");
+    }
     return run.getRounds() >= PRUNEFL_ROUNDS
         ? List.of(new Choice<>(POLICY, PruneFl.NAME, reason))
         : none(reason + ", and the run is too short for prunefl");

@@ -20,6 +20,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -64,6 +65,10 @@ public final class Recipe {
         found.put(setting.key(), value.get());
       }
     }
+    // No private run is planned with this upload, but an operator can write any schedule.
+    if (run.upload() != DecisionUpload.NOTHING) {
+      found.put("pruning.decisions.upload", "importance");
+    }
     found.putAll(fineRamps(run.dataSpec()));
     return found;
   }
@@ -107,7 +112,9 @@ public final class Recipe {
     if (run.continuesFrom().isPresent() || isDenseTable || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
     } else if (run.algorithm().trainsNetwork()) {
-      choices.addAll(PruningDefaults.of(definition));
+      List<Choice<?>> pruning = PruningDefaults.of(definition);
+      // The settings of the default policy say nothing about those of another one.
+      choices.addAll(pruning.getFirst().isIn(definition) ? pruning : pruning.subList(0, 1));
     }
     if (FineTuning.isIn(definition)) {
       choices.add(FineTuning.RATE);

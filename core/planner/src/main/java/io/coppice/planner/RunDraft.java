@@ -20,6 +20,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
@@ -69,6 +70,7 @@ final class RunDraft {
   private Overrides given;
   private DataSpec proposed = DataSpec.ofClasses(List.of());
   private Optional<ModelDefinition> model = Optional.empty();
+  private Optional<float[]> parameters = Optional.empty();
   private Optional<RunDraft> statistics = Optional.empty();
 
   RunDraft(Overrides given, Facts facts) {
@@ -101,6 +103,11 @@ final class RunDraft {
   <T> void derive(Setting<T> setting, T value, String reason) {
     given = given.only(other -> !other.equals(setting));
     choose(setting, value, reason);
+  }
+
+  /** Replaces the user's value by what it means in this run. It still counts as the user's. */
+  <T> void reinterpret(Setting<T> setting, T value) {
+    given = given.with(setting, value);
   }
 
   void forget(Setting<?> setting) {
@@ -182,6 +189,19 @@ final class RunDraft {
 
   void startFrom(ModelDefinition network) {
     model = Optional.ofNullable(network);
+  }
+
+  /** The initial weights of a network from a file, in layout order. Do not change them. */
+  Optional<float[]> parameters() {
+    parameters = parameters.or(() -> Pretrained.parameters(this));
+    return parameters;
+  }
+
+  /** Replaces the weights of the file, and their digests in the definition. */
+  void replaceParameters(float[] others) {
+    ModelDefinition network = model.orElseThrow();
+    network.setTensors(ImportedNetwork.toLog(ImportedNetwork.layout(network), others).getTensors());
+    parameters = Optional.of(others);
   }
 
   /** Sets the default preprocessing. The user's {@code data.*} settings override parts of it. */

@@ -25,6 +25,7 @@ public final class RunPlanner {
       List.of(
           NoiseChoice::choose,
           RunPlanner::choosePrivacy,
+          DensityDefaults::resolvePolicy,
           Purpose::choose,
           Continuation::inherit,
           Simulation::chooseAgents,
@@ -35,9 +36,11 @@ public final class RunPlanner {
           TrainingDefaults::choose,
           TrainingDefaults::chooseTiny,
           TrainingDefaults::chooseLongRounds,
+          NetworkFile::checkInitialisation,
           SizeLimitDefaults::choose,
           FineTuning::choose,
           PruningDefaults::choose,
+          DensityDefaults::choose,
           Simulation::chooseCost,
           NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
@@ -57,9 +60,10 @@ public final class RunPlanner {
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
     SizeLimitDefaults.check(draft, run);
+    TrafficLimit.check(draft, run);
+    DensityDefaults.aboutEmbeddings(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
-    NetworkFile.aboutInitialisation(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
     PruningDefaults.sparserAlready(draft, run).ifPresent(draft::tell);
@@ -79,7 +83,7 @@ public final class RunPlanner {
             : draft.statistics().map(first -> new DefinitionBuilder(first).build()),
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
-        () -> Pretrained.parameters(draft));
+        draft::parameters);
   }
 
   private static void choosePrivacy(RunDraft draft) {

@@ -25,7 +25,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class PruningDefaultsTest {
 
@@ -41,7 +40,7 @@ class PruningDefaultsTest {
     return draft;
   }
 
-  private static Overrides draft(String settings) {
+  static Overrides draft(String settings) {
     Overrides draft = given("privacy=true " + settings).set("agents.expected=3");
     return draft.isPrivate() ? LocalPartners.join(draft, _ -> KEY) : draft;
   }
@@ -80,8 +79,8 @@ class PruningDefaultsTest {
         "rounds=7 | none | at least 8 rounds",
         TABLE + "26 | none | over 10 classes",
         "model.network=logistic rounds=50 | none | hardly any channels or neurons",
-        WEIGHTS + " | prunefl | as an ONNX file",
-        WEIGHTS + " rounds=30 | none | too short for prunefl"
+        WEIGHTS + " | none | as an ONNX file",
+        WEIGHTS + " rounds=30 | none | --density or --max-traffic"
       })
   void theDefaultFallsBackAndSaysWhy(String settings, String policy, String reason) {
     assertThat(draft(settings).complete().getPruning().getPolicy()).isEqualTo(policy);
@@ -96,14 +95,14 @@ class PruningDefaultsTest {
     "convolutional.npz training.local-steps=20, 40, 20, none",
     "convolutional.npz training.local-steps=500, 8, 500, none",
     "convolutional.npz rounds=6, 6, 100, none",
-    "convolutional.npz rounds=200, 200, 5, prunefl",
+    "convolutional.npz rounds=200, 200, 5, none",
     "convolutional.npz pruning.density=0.3, 8, 100, magnitude",
-    "convolutional.npz pruning.policy=prunefl, 150, 5, prunefl",
-    "convolutional.npz training.local-steps=5, 150, 5, prunefl",
+    "convolutional.npz pruning.policy=prunefl, 8, 100, probe",
+    "convolutional.npz training.local-steps=5, 150, 5, none",
     "convolutional.npz privacy=false, 150, 5, prunefl",
     "convolutional.npz privacy.epsilon=8 rounds=30, 30, 1, none",
     "convolutional.npz privacy.epsilon=8 rounds=30 pruning.density=0.3, 30, 1, magnitude",
-    "gru.npz, 150, 5, prunefl"
+    "gru.npz, 150, 5, none"
   })
   void aPrivateConvolutionalNetworkGetsFewAndLongRounds(
       String settings, int rounds, int steps, String policy) {
@@ -156,10 +155,10 @@ class PruningDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "rounds=6, magnitude",
-    "rounds=150, magnitude",
+    "rounds=6, probe",
+    "rounds=150, probe",
     "privacy=false, magnitude",
-    "pruning.max-density=0.5, prunefl",
+    "privacy=false pruning.max-density=0.5, prunefl",
     "pruning.policy=snip, snip"
   })
   void aDensityIsEnoughToPruneAnNpzNetwork(String settings, String policy) {
@@ -185,10 +184,9 @@ class PruningDefaultsTest {
         .anyMatch(warning -> warning.text().contains("pruned weights do not return"));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"privacy=false", "pruning.policy=prunefl"})
-  void pruneFlKeepsItsOwnSchedule(String setting) {
-    PruningPolicy pruning = draft(TABLE + "2 " + setting).complete().getPruning();
+  @Test
+  void pruneFlKeepsItsOwnSchedule() {
+    PruningPolicy pruning = draft(TABLE + "2 privacy=false").complete().getPruning();
     assertThat(pruning.getPolicy()).isEqualTo("prunefl");
     assertThat(pruning.getReconfigureEvery()).isEqualTo(25);
     assertThat(pruning.getTargetCost()).isNull();
@@ -207,13 +205,15 @@ class PruningDefaultsTest {
         .isEqualTo("units");
   }
 
-  /** 26 whole rounds, 24 at density 0.7, and importance worth four rounds make 46.8 of 50. */
+  /** 26 whole rounds, 24 at density 0.7, and importance worth one round make 43.8 of 50. */
   @Test
   void aRunThatIsTooShortForPruneFlSaysSo() {
-    assertThat(explanation(draft("pruning.policy=prunefl rounds=50")))
-        .contains("1 pruning step in 50 rounds, it saves at most 7 % of the upload");
-    assertThat(explanation(draft("pruning.policy=prunefl rounds=30"))).contains("saves none");
-    assertThat(explanation(draft("pruning.policy=prunefl rounds=100"))).doesNotContain("too short");
+    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=50")))
+        .contains("1 pruning step in 50 rounds, it saves at most 13 % of the upload");
+    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=27")))
+        .contains("saves none");
+    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=100")))
+        .doesNotContain("too short");
     assertThat(explanation(draft("privacy=false rounds=50")))
         .as("initial pruning")
         .doesNotContain("too short");

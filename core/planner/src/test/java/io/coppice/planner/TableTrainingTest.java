@@ -162,7 +162,7 @@ class TableTrainingTest {
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
     float[] alone =
-        run.soloTrainer(run.initialParameters(), () -> {})
+        run.soloTrainer(run.initialParameters(), mask(run), () -> {})
             .search(parts.train(), parts.test(), run.soloLearningRate())
             .model();
 

@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.Buffers;
 import io.coppice.common.encoding.Encoding;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
@@ -75,7 +76,7 @@ public final class LogTensors {
               .setName(weight.layer())
               .setShape(weight.shape())
               .setKept(mask.kept(l))
-              .setBitmap(ByteBuffer.wrap(mask.bitmap(l)))
+              .setBitmap(ByteBuffer.wrap(ZeroRuns.encodeBits(mask.bitmap(l))))
               .build());
     }
     return layers;
@@ -88,7 +89,12 @@ public final class LogTensors {
    *     its bitmap
    */
   public static Mask fromLog(ParameterLayout layout, List<LayerMask> layers) {
-    List<byte[]> bitmaps = layers.stream().map(LayerMask::getBitmap).map(Buffers::toArray).toList();
+    List<byte[]> bitmaps = new ArrayList<>();
+    for (int l = 0; l < layers.size(); l++) {
+      // The size comes from the layout, because a record could claim any shape.
+      int weights = l < layout.prunable().size() ? layout.prunable().get(l).size() : 0;
+      bitmaps.add(ZeroRuns.decodeBits(Buffers.toArray(layers.get(l).getBitmap()), weights));
+    }
     Mask mask = Mask.ofBitmaps(layout, bitmaps);
     for (int l = 0; l < layers.size(); l++) {
       ParameterTensor weight = layout.prunable().get(l);

@@ -454,8 +454,22 @@ public class RunDefinition {
   private static boolean isPrecise(TrainingRun run, ParameterTensor tensor) {
     boolean mayBeStatistic =
         !tensor.role().learned()
-            || (allowsOwnLoops(run) && !tensor.prunable() && tensor.size() <= MAX_PRECISE_VECTOR);
+            || (allowsOwnLoops(run)
+                && !tensor.prunable()
+                && !isEmbedding(run, tensor)
+                && tensor.size() <= MAX_PRECISE_VECTOR);
     return mayBeStatistic && !hasDifferentialPrivacy(run) && !hasExactSums(run);
+  }
+
+  /** Whether a tensor is an embedding table of an .npz network. Those are never pruned. */
+  public static boolean isEmbedding(TrainingRun run, ParameterTensor tensor) {
+    ModelDefinition model = run.getModel();
+    return model != null
+        && !model.getBuiltIn()
+        && model.getOnnx() == null
+        && tensor.role() == ParameterTensor.Role.WEIGHT
+        && !tensor.prunable()
+        && tensor.shape().size() > 1;
   }
 
   /** The number of values in all {@linkplain #isPrecise precise} tensors. */
@@ -662,6 +676,14 @@ public class RunDefinition {
   /** Whether agents upload importance for a mask decision after this round. */
   public boolean uploadsImportanceIn(int round) {
     return upload() != DecisionUpload.NOTHING && decisions().contains(round);
+  }
+
+  /**
+   * Whether the run has {@code pruning.start-density}. Its pruned weights are then 0, instead of
+   * keeping their last value, so that its checkpoints stay sparse.
+   */
+  public boolean startsSparse() {
+    return definition.getPruning().getStartDensity() != null;
   }
 
   /** Whether the policy is {@link #NO_PRUNING}. */

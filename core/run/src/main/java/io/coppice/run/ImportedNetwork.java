@@ -92,6 +92,9 @@ public final class ImportedNetwork {
 
   /** The density of {@link #mask}, in (0, 1]. */
   public static double density(TrainingRun run) {
+    if (run.getPruning().getStartDensity() != null) {
+      return run.getPruning().getStartDensity();
+    }
     if (run.getModel() == null) {
       return 1;
     }

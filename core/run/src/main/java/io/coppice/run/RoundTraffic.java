@@ -1,5 +1,6 @@
 package io.coppice.run;
 
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.protocol.LogTensors;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -25,7 +26,12 @@ public record RoundTraffic(
         run,
         run.deltaValues(round, activeParameters),
         run.uploadValues(round),
-        run.newMaskAfter(round) ? maskBytes(run) : 0);
+        run.newMaskAfter(round)
+            ? maskBytes(
+                run,
+                (activeParameters - run.layout().fixedSize())
+                    / Math.max(1.0, run.layout().prunableSize()))
+            : 0);
   }
 
   /** The traffic of the same round if nothing were pruned, so without importance and masks. */
@@ -57,9 +63,17 @@ public record RoundTraffic(
     return run.importanceValues() * bytesPerValue(run.encoding(ShardKind.IMPORTANCE));
   }
 
-  /** The bytes of a mask, which has one bit per prunable weight. */
-  public static double maskBytes(TrainingPlan run) {
-    return run.layout().prunableSize() / 8.0;
+  /** The bytes of a mask of this density: at most one bit per prunable weight. */
+  public static double maskBytes(TrainingPlan run, double density) {
+    return run.layout().prunableSize() * Math.min(1 / 8.0, density * ZeroRuns.bytesPerRun(density));
+  }
+
+  /** The bytes of a model's parameters, if only this share of its prunable weights is not 0. */
+  public static double modelBytes(TrainingPlan run, double density) {
+    double perWeight =
+        Math.min(Float.BYTES, density * (Float.BYTES + ZeroRuns.bytesPerRun(density)));
+    return perWeight * run.layout().prunableSize()
+        + (double) Float.BYTES * run.layout().fixedSize();
   }
 
   private static double bytesPerValue(TensorEncoding encoding) {

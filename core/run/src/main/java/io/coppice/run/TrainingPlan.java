@@ -302,21 +302,24 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * The initial parameters that follow from the run's seed, in the order of its layout. For an
-   * imported network, read its weights with {@code InitialModel} instead.
+   * The unpruned parameters that follow from the run's seed, in the order of its layout. The run
+   * itself starts from its {@code InitialModel}, which may be imported or pruned.
    */
   public float[] initialParameters() {
     return algorithm().initialState(this);
   }
 
-  /** Returns a trainer with which one partner trains the run's network alone, without pruning. */
-  public SoloTrainer soloTrainer(float[] initial, Runnable pause) {
-    return new SoloTrainer(architecture(), loss(), Mask.full(layout()), initial, pause);
+  /**
+   * Returns a trainer with which one partner trains the run's network alone, under a fixed mask.
+   */
+  public SoloTrainer soloTrainer(float[] initial, Mask mask, Runnable pause) {
+    double maxNorm = definition().getTraining().getMaxGradientNorm();
+    return new SoloTrainer(architecture(), loss(), maxNorm, mask, initial, pause);
   }
 
   /**
    * The largest safe learning rate for a {@link SoloTrainer}. For tables it is below the run's own,
-   * because that trainer has small batches and does not clip gradients.
+   * because that trainer has small batches.
    */
   public double soloLearningRate() {
     return validatesEachRound()
@@ -357,7 +360,7 @@ public final class TrainingPlan extends RunDefinition {
    */
   public CostModel cost(CostProfile profile) {
     double perWeight = RoundTraffic.bytesPerParameter(this);
-    double perDecision = RoundTraffic.importanceBytes(this) + RoundTraffic.maskBytes(this);
+    double perDecision = RoundTraffic.importanceBytes(this) + RoundTraffic.maskBytes(this, 1);
     double fixed =
         perWeight * (layout().size() - layout().prunableSize()) + perDecision / decisions().every();
     return new CostModel(

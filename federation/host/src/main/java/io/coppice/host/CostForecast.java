@@ -84,7 +84,9 @@ final class CostForecast {
         Diagnostic.info(
             "Estimated costs of %s%s:",
             Figures.count(run.lastRound() + 1, "round"),
-            run.decisions().count() > 0 ? ", depending on how much is pruned" : ""));
+            least.agent().total() < most.agent().total()
+                ? ", depending on how much is pruned"
+                : ""));
     if (run.isPrivate()) {
       lines.add(traffic("A partner with a keeper", RunCosts::keeper));
     }
@@ -121,7 +123,10 @@ final class CostForecast {
   private Optional<Diagnostic> pruningHint() {
     TrainingRun pruned = RecordCopies.of(run.definition());
     MaskPolicy byDefault = new Magnitude();
-    if (run.hasLayers() || !run.prunesNothing() || pruned.getRounds() < byDefault.minRounds()) {
+    if (run.hasLayers()
+        || !run.prunesNothing()
+        || run.startsSparse()
+        || pruned.getRounds() < byDefault.minRounds()) {
       return Optional.empty();
     }
     pruned.getPruning().setPolicy(byDefault.name());

@@ -18,6 +18,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.MaskRecords;
 import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.ModelFold;
@@ -117,7 +118,7 @@ final class SimulatedRun {
   private void trainWith(List<ClientWork> agents) throws InterruptedException {
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Decider decider = policy.begin(run);
-    float[] initial = run.initialParameters();
+    float[] initial = InitialModel.ofSeed(run);
     fold.onMask(mask(0, policy.initialMask(run, initial)));
     fold.restore(0, 0, initial);
     for (int round = 0; round <= run.lastRound(); round++) {

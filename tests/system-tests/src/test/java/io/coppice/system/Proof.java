@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.encoding.Encoding;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
@@ -10,6 +10,7 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
@@ -271,7 +272,7 @@ final class Proof {
         .extracting(MaskPublished::getVersion)
         .containsExactlyElementsOf(IntStream.range(0, log.masks().size()).boxed().toList());
     float[] parameters =
-        run.definition().getModel() == null ? run.initialParameters() : weightsOfTheDefinition();
+        run.definition().getModel() == null ? InitialModel.ofSeed(run) : weightsOfTheDefinition();
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Mask mask = policy.initialMask(run, parameters);
     Decider decider = policy.begin(run);
@@ -304,6 +305,9 @@ final class Proof {
         assertThat(published.getLayers()).isEqualTo(LogTensors.toLog(decided));
         assertThat(published.getActiveParameters()).isEqualTo(decided.activeParameters());
         mask = decided;
+        if (run.startsSparse()) {
+          mask.zeroPruned(parameters);
+        }
         for (float[] moment : moments) {
           mask.zeroPruned(moment);
         }
@@ -466,7 +470,7 @@ final class Proof {
       assertThat(shard.getDigest()).isEqualTo(ContentDigest.of(shard));
       int from = run.shards().from(shard.getShard());
       assertThat(shard.getValues())
-          .isEqualTo(Encoding.FLOAT32.encode(values, from, shard.getValueCount()));
+          .isEqualTo(ZeroRuns.encodeFloats(values, from, shard.getValueCount()));
     }
     if (!shards.isEmpty()) {
       assertThat(shards.stream().mapToInt(CheckpointShard::getShard).distinct().toArray())

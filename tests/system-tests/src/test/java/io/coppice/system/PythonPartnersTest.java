@@ -206,9 +206,9 @@ class PythonPartnersTest {
         define(
             "looping",
             "operator/1.npz",
-            "rounds=5",
+            "rounds=6",
             "pruning.policy=prunefl",
-            "pruning.reconfigure-every=2");
+            "pruning.density=0.5");
     cluster.await("c is inside its loop", () -> output("c").contains("hangs"));
     kill(victim);
     cluster.await("its child ends", () -> output("c").contains("start the script again"));
@@ -471,9 +471,8 @@ class PythonPartnersTest {
         define(
             "mixed",
             DIGITS_NETWORK.toString(),
-            "rounds=3",
+            "rounds=6",
             "pruning.policy=prunefl",
-            "pruning.reconfigure-every=2",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.
     cluster.await("north has answered", () -> output("north").contains("takes part"));

@@ -64,13 +64,15 @@ class RunCostsTest {
     RunLog log = cluster.finish(run);
 
     for (RunCosts costs : List.of(RunCosts.least(run, 4, 3), RunCosts.most(run))) {
+      RunCosts.Traffic overhead = RunCosts.overhead(run, 4, 3); // TrafficLimitTest counts that
       RunCosts.Traffic partner = run.isPrivate() ? costs.keeper() : costs.agent();
       assertThat(costs.log()).isCloseTo(bytes(log, Topic.values()), withinPercentage(10));
-      assertThat(3 * partner.up()).isCloseTo(bytes(log, Topic.UPDATES), withinPercentage(10));
+      assertThat(3 * (partner.up() - overhead.up()))
+          .isCloseTo(bytes(log, Topic.UPDATES), withinPercentage(10));
       // A keeper reads the four of six updates that others have sent.
       double checked =
           run.isPrivate() ? bytes(log, Topic.UPDATES) * 4 / 6 + bytes(log, Topic.IMPORTANCE) : 0;
-      assertThat(partner.down())
+      assertThat(partner.down() - overhead.down())
           .isCloseTo(bytes(log, Topic.AGGREGATES, Topic.MASKS) + checked, withinPercentage(10));
     }
   }

@@ -16,6 +16,7 @@ import java.util.Base64;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A proxy as in a hospital: HTTP/1.1, wants a user and a password, and passes on only what goes to
@@ -28,6 +29,7 @@ final class TestProxy implements AutoCloseable {
   private final String password;
   private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
   private final AtomicInteger tunnels = new AtomicInteger();
+  private final AtomicLong passed = new AtomicLong();
   private volatile long mostUp = Long.MAX_VALUE;
   private volatile boolean hasHeld;
 
@@ -136,12 +138,18 @@ final class TestProxy implements AutoCloseable {
     }
   }
 
+  /** The bytes of all connections so far, in both directions. */
+  long bytes() {
+    return passed.get();
+  }
+
   private void copy(Socket from, Socket to, boolean isUp) {
     try {
       byte[] bytes = new byte[16 << 10];
       long all = 0;
       for (int n; (n = from.getInputStream().read(bytes)) > 0; ) {
         all += n;
+        passed.addAndGet(n);
         while (isUp && all > mostUp && !from.isClosed()) {
           hasHeld = true;
           Await.pause(Duration.ofMillis(50));

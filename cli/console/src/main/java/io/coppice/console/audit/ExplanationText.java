@@ -19,6 +19,7 @@ import io.coppice.schemas.CloseReason;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** An explanation for people: labelled lines and tables. */
 public record ExplanationText(PrintWriter out) {
@@ -125,7 +126,17 @@ public record ExplanationText(PrintWriter out) {
     } else {
       line("policy", "%s, stopped by %s", policy, decision.stopReason());
     }
-    decision.figures().forEach((name, value) -> line("", "%s %s", name, number(value)));
+    Map<String, Double> figures = decision.figures();
+    if (figures.keySet().equals(Set.of("grown", "dropped", "probes"))) {
+      line("grown", "%s stayed", count(figures.get("grown").longValue(), "probe"));
+      line("dropped", "%s", count(figures.get("dropped").longValue(), "older weight"));
+      line(
+          "probes",
+          "%s new ones, which the table counts as regrown",
+          count(figures.get("probes").longValue()));
+    } else {
+      decision.figures().forEach((name, value) -> line("", "%s %s", name, number(value)));
+    }
     line(
         "density",
         "%s before, %s after",

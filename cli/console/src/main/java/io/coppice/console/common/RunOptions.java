@@ -37,6 +37,7 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--max-density", Settings.MAX_DENSITY),
               Map.entry("--max-macs", Settings.MAX_MACS),
               Map.entry("--max-size", Settings.MAX_SIZE),
+              Map.entry("--max-traffic", Settings.MAX_TRAFFIC),
               Map.entry("--model", Settings.NETWORK),
               Map.entry("--participants", Settings.PARTICIPANTS),
               Map.entry("--pruning", Settings.POLICY),

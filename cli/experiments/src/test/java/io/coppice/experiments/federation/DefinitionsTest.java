@@ -191,33 +191,33 @@ class DefinitionsTest {
   /** Each kind of data and run. A check plans photos without downloading MobileNet. */
   static Stream<String> kinds() {
     return """
-        demo iid | small | -
-        demo by:site | large | privacy=true
-        demo iid | number | -
-        demo iid | windows | -
-        demo iid | images | -
-        demo iid | small | model.network=mlp
-        demo iid | small | max-macs=500
-        start 3 OPTIONAL | images | max-size=4kB
-        compare iid | small | pruning.policy=prunefl
-        check iid | photos | -
-        start 3 OPTIONAL | twelve-classes | -
-        start 3 OPTIONAL | small | - | -
-        start 3 OPTIONAL | small | pruning.policy=units | -
-        start 3 OPTIONAL | small | privacy=false | privacy.epsilon=3
-        start 4 REQUIRED | small | -
-        start 4 REQUIRED | large | -
-        start 4 REQUIRED | number | -
-        start 4 REQUIRED | large | - | -
-        start 4 REQUIRED | windows | -
-        start 3 OPTIONAL | images | -
-        start 3 OPTIONAL | images | - | -
-        start 3 OPTIONAL | none | privacy=false
-        start 4 OPTIONAL | none | privacy.epsilon=8 model.network=conv2
-        start 3 OPTIONAL | none | model.file=ONNX/mlp_table.onnx
-        start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx
-        start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx | -
-        """
+    demo iid | small | -
+    demo by:site | large | privacy=true
+    demo iid | number | -
+    demo iid | windows | -
+    demo iid | images | -
+    demo iid | small | model.network=mlp
+    demo iid | small | max-macs=500
+    start 3 OPTIONAL | images | max-size=4kB
+    compare iid | small | pruning.policy=prunefl
+    check iid | photos | -
+    start 3 OPTIONAL | twelve-classes | -
+    start 3 OPTIONAL | small | - | -
+    start 3 OPTIONAL | small | pruning.policy=units | -
+    start 3 OPTIONAL | small | privacy=false | privacy.epsilon=3
+    start 4 REQUIRED | small | -
+    start 4 REQUIRED | large | -
+    start 4 REQUIRED | number | -
+    start 4 REQUIRED | large | - | -
+    start 4 REQUIRED | windows | -
+    start 3 OPTIONAL | images | -
+    start 3 OPTIONAL | images | - | -
+    start 3 OPTIONAL | none | privacy=false
+    start 4 OPTIONAL | none | privacy.epsilon=8 model.network=conv2
+    start 3 OPTIONAL | none | model.file=ONNX/mlp_table.onnx
+    start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx
+    start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx | -
+    """
         .lines();
   }
 
@@ -404,6 +404,8 @@ class DefinitionsTest {
             Settings.POLICY,
             Settings.MAX_SIZE,
             Settings.MAX_MACS,
+            Settings.MAX_TRAFFIC,
+            Settings.DENSITY,
             Settings.PRIVACY,
             Settings.EPSILON,
             DataSettings.TARGET_MEAN,
@@ -448,7 +450,7 @@ class DefinitionsTest {
           start 3 OPTIONAL | small | max-size=1kB ; the smallest size limit that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
           start 3 OPTIONAL | none | pruning.policy=prunefl max-size=2kB ; leave --pruning out
-          start 3 OPTIONAL | small | - | pruning.density=0.3 ; or use --pruning prunefl
+          start 3 OPTIONAL | small | - | pruning.policy=none pruning.density=0.3 ; or use --pruning prunefl
           start 4 REQUIRED | small | training.server-optimiser=plain ; or set algorithm to dpsgd
           """)
   void aRecipeSaysWhatItCannotHonour(String line, String sentence) {

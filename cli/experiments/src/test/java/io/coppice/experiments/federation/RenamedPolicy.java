@@ -7,6 +7,7 @@ import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.DensityRange;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.Probing;
 import io.coppice.run.policy.PruneFl;
 import io.coppice.run.policy.SnipPolicy;
 import io.coppice.run.policy.Surgeon;
@@ -40,6 +41,11 @@ public abstract class RenamedPolicy implements MaskPolicy {
   @Override
   public String describe(TrainingPlan run) {
     return original.describe(run);
+  }
+
+  @Override
+  public String inPrivateRuns() {
+    return PREFIX + original.inPrivateRuns();
   }
 
   @Override
@@ -110,6 +116,12 @@ public abstract class RenamedPolicy implements MaskPolicy {
   public static final class OfMagnitude extends RenamedPolicy {
     public OfMagnitude() {
       super(new Magnitude());
+    }
+  }
+
+  public static final class OfProbing extends RenamedPolicy {
+    public OfProbing() {
+      super(new Probing());
     }
   }
 

@@ -71,7 +71,7 @@ final class DecisionReplay {
   /** The fields of a published mask that differ from the last decision. */
   List<String> differences(MaskPublished published) {
     List<String> differences = new ArrayList<>();
-    if (!LogTensors.toLog(decision.mask()).equals(published.getLayers())) {
+    if (!decision.mask().equals(LogTensors.fromLog(run.layout(), published.getLayers()))) {
       differences.add("layers");
     }
     if (!Objects.equals(cost, published.getCost())) {

@@ -119,7 +119,9 @@ public record RoundExplainer(EvidenceSource source, TrainingPlan run) {
   private PruneFlDecision decision(int round, RoundRecords records, Found<MaskPublished> found) {
     try {
       if (found.value().getOrigin() == MaskOrigin.INITIAL_PRUNING) {
-        boolean isProposal = proposal(records).equals(found.value().getLayers());
+        boolean isProposal =
+            LogTensors.fromLog(run.layout(), proposal(records))
+                .equals(LogTensors.fromLog(run.layout(), found.value().getLayers()));
         List<String> differences = isProposal ? List.of() : List.of("layers");
         return decision(records, found, Recomputation.of(differences), Optional.empty());
       }

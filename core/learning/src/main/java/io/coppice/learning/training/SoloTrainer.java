@@ -11,6 +11,7 @@ import java.util.Random;
 /**
  * Trains on one partner's data, for as long as held-out samples show a gain. Not thread-safe.
  *
+ * @param maxNorm gradients are clipped to this Euclidean norm; 0 turns that off
  * @param start all parameters, in layout order
  * @param pause called between steps; it may wait for more urgent work
  */
@@ -20,7 +21,7 @@ import java.util.Random;
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record SoloTrainer(
-    Architecture network, Loss loss, Mask mask, float[] start, Runnable pause) {
+    Architecture network, Loss loss, double maxNorm, Mask mask, float[] start, Runnable pause) {
 
   private static final int BATCH = 20;
 
@@ -101,7 +102,7 @@ public record SoloTrainer(
   }
 
   private float[] train(Plan plan, Dataset samples) {
-    LocalTrainer trainer = new LocalTrainer(network, loss, BATCH);
+    LocalTrainer trainer = new LocalTrainer(network, loss, BATCH, maxNorm);
     Dataset cached = samples.cached();
     Random random = new Random(0);
     float[] model = start.clone();

@@ -129,7 +129,6 @@ class GaussianAccountantTest {
     "privacy=false, needs a private run",
     "privacy.epsilon=0, from 0.1 to 10",
     "privacy.epsilon=NaN, from 0.1 to 10",
-    "pruning.policy=prunefl, needs uploads",
     "model.network=resnet18, Batch normalisation",
     "training.local-steps=2, a second step",
     "training.batch=50, one at a time",

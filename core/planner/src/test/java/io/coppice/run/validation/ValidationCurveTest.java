@@ -77,8 +77,8 @@ class ValidationCurveTest {
   @Test
   void onlyPrunedModelsCompete() {
     validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same, "pruning.policy=prunefl");
-    assertThat(curve.bestRound(49)).contains(30);
-    assertThat(curve.bestBeforePruning(30).orElseThrow().round()).isEqualTo(5);
+    assertThat(curve.bestRound(49)).contains(40);
+    assertThat(curve.bestBeforePruning(40).orElseThrow().round()).isEqualTo(5);
   }
 
   @Test

@@ -504,6 +504,21 @@ class RunViewTest {
     assertThat(level(right(70, 70, 30))).isEqualTo("WORSE");
   }
 
+  @Test
+  void aRoundWithProbesIsTheResultOnlyIfTheRunEndsEarly() {
+    TrainingRun.Builder definition =
+        Definitions.run("run")
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null))
+            .setRounds(4);
+    definition.getPruning().setStartDensity(0.1);
+    definition.getPruning().setDecisions(new DecisionSchedule(0, 1, 2, DecisionUpload.NOTHING));
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    Evaluation best = right(95, 95, 0.2);
+
+    assertThat(play(run, null, best, best, best, right(80, 80, 0.4)).resultRound()).isEqualTo(3);
+    assertThat(Assessment.of(play(run, null, best, best)).text()).contains("still has probes");
+  }
+
   /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */
   private RunView cut(Evaluation... evaluations) {
     return cutTo(null, evaluations.length, evaluations);

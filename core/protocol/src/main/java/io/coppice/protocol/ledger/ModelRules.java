@@ -6,7 +6,7 @@ import static io.coppice.schemas.RejectReason.MALFORMED;
 import static io.coppice.schemas.RejectReason.WRONG_MASK;
 import static io.coppice.schemas.RejectReason.WRONG_SHAPE;
 
-import io.coppice.common.encoding.Encoding;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.common.model.Mask;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.LogTensors;
@@ -167,7 +167,7 @@ public final class ModelRules {
         || index < 0
         || index >= shards
         || shard.getValueCount() != run.shards().length(values, index)
-        || Encoding.FLOAT32.fault(shard.getValues(), shard.getValueCount()).isPresent()) {
+        || !ZeroRuns.areFloats(shard.getValues(), shard.getValueCount())) {
       return inField(
           "shard",
           WRONG_SHAPE,

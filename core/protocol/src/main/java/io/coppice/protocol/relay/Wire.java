@@ -146,7 +146,9 @@ public final class Wire {
       out.writeLong(entry.offset());
       out.writeLong(entry.timestamp());
       writeBytes(out, entry.key() == null ? null : entry.key().getBytes(UTF_8));
-      if (entry.bytes() > MAX_INLINE_BYTES) {
+      // The shards of a sparse model are short, but there are many, and several readers list them.
+      boolean isModel = entry.topic() == Topic.CHECKPOINTS || entry.topic() == Topic.MODELS;
+      if (entry.bytes() > (isModel ? 0 : MAX_INLINE_BYTES)) {
         out.writeInt(NAMED);
         out.writeInt(entry.bytes());
         out.write(digests.apply(entry));

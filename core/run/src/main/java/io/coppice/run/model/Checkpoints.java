@@ -1,6 +1,6 @@
 package io.coppice.run.model;
 
-import io.coppice.common.encoding.Encoding;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.common.model.Shards;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
@@ -50,7 +50,7 @@ public final class Checkpoints {
               .setShard(s)
               .setShards(count)
               .setValueCount(length)
-              .setValues(Encoding.FLOAT32.encode(values, shards.from(s), length))
+              .setValues(ZeroRuns.encodeFloats(values, shards.from(s), length))
               .setAggregatePositions(aggregatePositions)
               .setDigest(ByteBuffer.allocate(0))
               .build();
@@ -204,7 +204,8 @@ public final class Checkpoints {
       float[] values = new float[found.stream().mapToInt(CheckpointShard::getValueCount).sum()];
       int next = 0;
       for (CheckpointShard shard : found) {
-        Encoding.FLOAT32.decode(shard.getValues(), values, next, shard.getValueCount());
+        float[] block = ZeroRuns.decodeFloats(shard.getValues(), shard.getValueCount());
+        System.arraycopy(block, 0, values, next, block.length);
         next += shard.getValueCount();
       }
       CheckpointShard first = found.getFirst();

@@ -13,7 +13,8 @@ import java.nio.ByteBuffer;
  *
  * @param closed the ledger entry that closed the round
  * @param mask the mask that the round trained with
- * @param before the model before the round; pruned parameters have their last value
+ * @param before the model before the round; pruned parameters have their last value, or 0 after a
+ *     sparse start
  * @param after the model after the round, before the next mask is applied
  * @param delta the mean of the updates, with 0 for pruned parameters; null without {@link
  *     FoldDetail#DECISIONS} or a mask decision. With the plain server optimiser, it is multiplied

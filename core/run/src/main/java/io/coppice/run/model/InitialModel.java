@@ -3,6 +3,7 @@ package io.coppice.run.model;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
+import io.coppice.pruning.SparseStart;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
@@ -20,13 +21,23 @@ public final class InitialModel {
   private InitialModel() {}
 
   /**
+   * All parameters of a run without imported weights, pruned to any {@code pruning.start-density}.
+   */
+  public static float[] ofSeed(TrainingPlan run) {
+    float[] dense = run.initialParameters();
+    return run.startsSparse()
+        ? SparseStart.rescaled(run.layout(), dense, ImportedNetwork.density(run.definition()))
+        : dense;
+  }
+
+  /**
    * All parameters, in layout order.
    *
    * @throws IllegalStateException if the log lacks them
    */
   public static float[] of(EventLog log, TrainingPlan run) {
     return run.definition().getModel() == null
-        ? run.initialParameters()
+        ? ofSeed(run)
         : checked(run, Checkpoints.newest(log, run, Topic.MODELS));
   }
 
@@ -37,7 +48,7 @@ public final class InitialModel {
    */
   public static float[] of(EvidenceSource source, TrainingPlan run) {
     if (run.definition().getModel() == null) {
-      return run.initialParameters();
+      return ofSeed(run);
     }
     Checkpoints.Collector found = new Checkpoints.Collector();
     source.forEach(run, Topic.MODELS, CheckpointShard.class, (record, shard) -> found.add(shard));

@@ -44,8 +44,9 @@ import java.util.stream.Stream;
  * checkpoint. It adds a round once the round is closed and all its aggregates are there. A mask
  * applies from its effective round.
  *
- * <p>A pruned parameter keeps its value. If it becomes active again, it resumes from there. Used by
- * one thread.
+ * <p>A pruned parameter keeps its value. If it becomes active again, it resumes from there. But in
+ * a run that {@linkplain RunDefinition#startsSparse starts sparse}, it becomes 0. Used by one
+ * thread.
  */
 public final class ModelFold {
 
@@ -136,7 +137,10 @@ public final class ModelFold {
     return new RunModel(nextRound - 1, masks.get(maskVersion), mask, parameters);
   }
 
-  /** All parameters in layout order; pruned ones have their last value. Do not change them. */
+  /**
+   * All parameters in layout order; pruned ones have their last value, or 0 after a sparse start.
+   * Do not change them.
+   */
   public float[] parameters() {
     return parameters;
   }
@@ -390,6 +394,7 @@ public final class ModelFold {
     }
     Mask due = LogTensors.fromLog(run.layout(), next.getLayers());
     server.use(due);
+    parameters = parametersUnder(due);
     mask = due;
     maskVersion = next.getVersion();
     masks.headMap(maskVersion).clear();
@@ -402,7 +407,13 @@ public final class ModelFold {
    */
   public float[] checkpointUnder(MaskPublished published) {
     Mask next = LogTensors.fromLog(run.layout(), published.getLayers());
-    return limit.checkpoint(nextRound, server.checkpoint(parameters, next));
+    return limit.checkpoint(nextRound, server.checkpoint(parametersUnder(next), next));
+  }
+
+  private float[] parametersUnder(Mask next) {
+    return run.startsSparse() && detail != FoldDetail.POSITION
+        ? next.appliedTo(parameters)
+        : parameters;
   }
 
   private record Part(AggregateShard shard, LogPosition at) {}

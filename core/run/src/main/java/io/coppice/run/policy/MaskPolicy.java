@@ -36,7 +36,8 @@ public interface MaskPolicy {
    * settings below it, such as {@code pruning.initial.samples}.
    */
   List<Setting<?>> SPECIAL_SETTINGS =
-      List.of(Settings.DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
+      List.of(
+          Settings.DENSITY, Settings.START_DENSITY, Settings.MAX_DENSITY, Settings.INITIAL_PRUNING);
 
   /** What a policy removes from a network. */
   enum Removal {
@@ -69,6 +70,11 @@ public interface MaskPolicy {
   /** What the policy will do in this run, in a sentence or two for the user. */
   default String describe(TrainingPlan run) {
     return "The pruning policy is " + name() + ".";
+  }
+
+  /** The name of the policy that a private run gets if the user asks for this one. */
+  default String inPrivateRuns() {
+    return name();
   }
 
   default Removal removes() {

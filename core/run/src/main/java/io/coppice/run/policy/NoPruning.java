@@ -24,6 +24,9 @@ public final class NoPruning implements MaskPolicy {
 
   @Override
   public String describe(TrainingPlan run) {
+    if (run.startsSparse()) {
+      return "The network starts sparse, and keeps that mask.";
+    }
     return run.continuesFrom().isPresent()
         ? "Nothing more is pruned."
         : "The network is not pruned.";
@@ -31,11 +34,12 @@ public final class NoPruning implements MaskPolicy {
 
   /**
    * Allows a warm start, in which one agent trains alone before round 0. Here it prunes nothing,
-   * and only makes a comparison with PruneFL fair.
+   * and only makes a comparison with PruneFL fair. A sparse start gives a fixed sparse mask, the
+   * rival of {@link Probing}.
    */
   @Override
   public List<Setting<?>> settings() {
-    return List.of(Settings.INITIAL_PRUNING);
+    return List.of(Settings.INITIAL_PRUNING, Settings.START_DENSITY);
   }
 
   @Override

@@ -56,6 +56,12 @@ public final class PruneFl implements MaskPolicy {
     return "PruneFL removes single weights while they train.";
   }
 
+  /** A warm start would expose one agent, and blinded importance costs four dense rounds. */
+  @Override
+  public String inPrivateRuns() {
+    return Probing.NAME;
+  }
+
   @Override
   public List<Setting<?>> settings() {
     return List.of(

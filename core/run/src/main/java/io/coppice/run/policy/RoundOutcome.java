@@ -10,7 +10,8 @@ import io.coppice.run.TrainingPlan;
  *
  * @param cost how many seconds each active weight adds to a round
  * @param mask the weights that were active during the round
- * @param before the model before the round; pruned weights keep their last value
+ * @param before the model before the round; pruned weights keep their last value, or are 0 after a
+ *     sparse start
  * @param delta the mean of the agents' updates. It is 0 for pruned weights, and all 0 if the
  *     algorithm sums statistics instead of updates
  * @param parameters the model after the round

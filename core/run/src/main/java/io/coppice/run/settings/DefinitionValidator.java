@@ -159,6 +159,11 @@ public final class DefinitionValidator {
         Settings.EPSILON,
         "In a private run, algorithm %s needs privacy.epsilon, such as 2.",
         algorithm.name());
+    expect(
+        !defined.startsSparse() || (algorithm.trainsNetwork() && !defined.hasExactSums()),
+        Settings.START_DENSITY,
+        "Algorithm %s cannot start sparse; leave pruning.start-density out.",
+        algorithm.name());
     algorithm.check(defined, this::expect);
   }
 

@@ -142,6 +142,13 @@ public final class Settings {
           "none",
           "Most multiplications per answer, such as 4M");
 
+  public static final Setting<Long> MAX_TRAFFIC =
+      addOptional(
+          "max-traffic",
+          SettingType.amount("a size such as 20MB or 1.5GB", "B").orNone(),
+          "none",
+          "Most bytes that a partner sends and receives in an undisturbed private run, such as 20MB. The network is pruned as far as that needs");
+
   static {
     DECLARED.addAll(DataSettings.ALL);
   }
@@ -500,8 +507,8 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "prunefl; magnitude for an .npz model with a density, none for a table, units in most other private runs (docs/policies.md)",
-                  "How the mask changes; none is federated averaging (FedAvg)")
+                  "prunefl in open runs, units in most private ones, and none for a table. A density or traffic limit may choose probe or magnitude (docs/policies.md)",
+                  "How the mask changes; none is federated averaging (FedAvg). In a private run, prunefl means probe")
               .otherwise(_ -> "prunefl")
               .alwaysShown());
 
@@ -536,9 +543,15 @@ public final class Settings {
                   "pruning.density",
                   FRACTION,
                   "none",
-                  "Share of the weights that pruning aims to keep, such as 0.3. With prunefl, the limit on the density moves from pruning.max-density to this value by the last round")
+                  "Share of the weights that pruning aims to keep, such as 0.3. In a private run, prunefl takes 0.1 by default. With prunefl in an open run, the limit on the density moves from pruning.max-density to this value by the last round")
               .in("pruning.targetDensity"));
 
+  public static final Setting<Double> START_DENSITY =
+      addOptional(
+          "pruning.start-density",
+          FRACTION,
+          "a third of pruning.density with probe",
+          "Share of the weights that are left before round 0. With the policy none, this gives a fixed sparse mask");
   public static final Setting<Double> SHARE =
       add(
           Setting.optional(
@@ -549,15 +562,11 @@ public final class Settings {
               .in("pruning.targetCost"));
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
-      addDependent(
+      addFixed(
           "pruning.importance",
           choice(ImportanceRounds.values()),
-          "last-round; every-round in a private run",
-          "Rounds whose gradients a decision uses",
-          run ->
-              run.getPrivacy() == null
-                  ? ImportanceRounds.LAST_ROUND
-                  : ImportanceRounds.EVERY_ROUND);
+          ImportanceRounds.LAST_ROUND,
+          "Rounds whose gradients a decision of prunefl uses in an open run");
 
   public static final Setting<Boolean> INITIAL_PRUNING =
       add(

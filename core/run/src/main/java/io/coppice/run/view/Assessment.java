@@ -65,7 +65,9 @@ public record Assessment(Level level, String text) {
    */
   public static Assessment of(RunView run) {
     Assessment model =
-        withSize(run, ofModel(run)).and(Level.FINE, run.outages().summary().orElse(""));
+        withSize(run, ofModel(run))
+            .and(Level.FINE, aboutProbes(run))
+            .and(Level.FINE, run.outages().summary().orElse(""));
     List<String> rounds = run.skipped().stream().map(String::valueOf).toList();
     if (rounds.isEmpty()) {
       return model;
@@ -80,6 +82,16 @@ public record Assessment(Level level, String text) {
         Level.SKIPPED,
         "Rounds %s were skipped, because their sums were far longer than expected. Check the learning rate, and that all partners scale their data alike."
             .formatted(Figures.list(rounds, 5)));
+  }
+
+  private static String aboutProbes(RunView run) {
+    boolean hasProbes =
+        run.run().startsSparse()
+            && run.finished().isPresent()
+            && run.run().decisions().contains(run.resultRound() + 1);
+    return hasProbes
+        ? "The model is from before the last pruning decision, so it still has probes, and may exceed its density."
+        : "";
   }
 
   private static Assessment withSize(RunView run, Assessment model) {

@@ -26,6 +26,10 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     public double total() {
       return up + down;
     }
+
+    Traffic plus(Traffic more) {
+      return new Traffic(up + more.up, down + more.down);
+    }
   }
 
   private static final long MB = 1 << 20;
@@ -98,9 +102,15 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
         isLeast && run.firstRound() < 0 ? 0 : MaskPolicy.of(settings).initialDensity(run);
     Rounds forecast = follow(run, rounds, density, isLeast);
     RoundTraffic total = forecast.total();
-    double model = (double) Float.BYTES * run.layout().size();
-    double firstModel = settings.getModel() == null ? 0 : model;
-    double download = firstModel + RoundTraffic.maskBytes(run) + total.aggregate() + total.mask();
+    double start = RoundTraffic.modelBytes(run, ImportedNetwork.density(settings));
+    Double target = settings.getPruning().getTargetDensity();
+    double model =
+        run.prunesNothing()
+            ? start
+            : RoundTraffic.modelBytes(run, run.startsSparse() && target != null ? target : 1);
+    double firstModel = settings.getModel() == null ? 0 : start;
+    double download =
+        firstModel + RoundTraffic.maskBytes(run, density) + total.aggregate() + total.mask();
 
     double asked = Math.min(1, agents / settings.getParticipation().getExpectedAgents());
     double senders = agents + run.keepers().size(); // a keeper uploads as much as an agent
@@ -118,10 +128,27 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
         run.isPrivate() || !run.hasLayers()
             ? total.uploadSum() + (senders - 1) * forecast.last().delta()
             : 0;
+    // Before a retraining, partners check their labels with the earlier run's checkpoint.
+    double partner =
+        download + (run.continuesFrom().isPresent() ? start * (1 + run.momentsPerParameter()) : 0);
     return new RunCosts(
-        new Traffic(asked * total.update(), download + checks),
-        new Traffic(2 * total.update(), download + total.readByKeeper(senders) + total.uploadSum()),
+        new Traffic(asked * total.update(), partner + checks).plus(overhead(run, rounds, agents)),
+        new Traffic(2 * total.update(), partner + total.readByKeeper(senders) + total.uploadSum())
+            .plus(overhead(run, rounds, agents)),
         download + senders * total.update() + total.uploadSum() + checkpoints + envelopes);
+  }
+
+  /**
+   * What a partner of a private run transfers besides vectors: encapsulated keys, the ledger, HTTP
+   * and TLS. The constants are measured with tests/benchmarks/sparse_start.py.
+   */
+  public static Traffic overhead(TrainingPlan run, int rounds, double agents) {
+    if (!run.isPrivate()) {
+      return new Traffic(0, 0);
+    }
+    double keys = 1120.0 * run.keepers().size();
+    return new Traffic(
+        70e3 + rounds * (6e3 + keys), 130e3 + rounds * (8e3 + 2e3 * agents + keys * (agents - 1)));
   }
 
   /**

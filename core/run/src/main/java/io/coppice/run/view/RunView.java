@@ -955,7 +955,7 @@ public final class RunView implements AutoCloseable {
           .flatMap(this::round);
     }
     Optional<RoundProgress> small = bestSmallRound();
-    return best(testedRounds().stream().filter(RunView::isAsTested))
+    return best(eligibleRounds().stream().filter(RunView::isAsTested))
         .filter(
             best ->
                 small.isPresent()
@@ -966,7 +966,7 @@ public final class RunView implements AutoCloseable {
 
   /** The best of the models that are about as small as the last one. */
   Optional<RoundProgress> bestSmallRound() {
-    List<RoundProgress> tested = testedRounds();
+    List<RoundProgress> tested = eligibleRounds();
     if (!tested.isEmpty() && tested.getLast().round() >= run.trainingRounds()) {
       return Optional.of(tested.getLast()); // only the last model is validated and calibrated
     }
@@ -978,7 +978,7 @@ public final class RunView implements AutoCloseable {
   Optional<MetricsSummary> bestLargerVerdict() {
     return Stream.concat(
             comparableStart().isEmpty() ? firstVerdict().stream() : Stream.empty(),
-            testedRounds().stream().flatMap(round -> round.verdict().stream()))
+            eligibleRounds().stream().flatMap(round -> round.verdict().stream()))
         .filter(verdict -> !isSmall(verdict.evaluated().getDensity()))
         .max(BY_SCORE);
   }
@@ -996,6 +996,17 @@ public final class RunView implements AutoCloseable {
         && round < run.trainingRounds()
         && testedRounds().size() > 1
         && bestRound().filter(best -> best.round() == round).isPresent();
+  }
+
+  /**
+   * The tested rounds that may become the result. After a sparse start, those with probes count
+   * only until the final mask is tested.
+   */
+  private List<RoundProgress> eligibleRounds() {
+    List<RoundProgress> tested = testedRounds();
+    List<RoundProgress> late =
+        tested.stream().filter(round -> round.round() > run.decisions().last()).toList();
+    return run.startsSparse() && !late.isEmpty() ? late : tested;
   }
 
   List<RoundProgress> testedRounds() {

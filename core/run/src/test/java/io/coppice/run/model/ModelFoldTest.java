@@ -143,6 +143,20 @@ class ModelFoldTest {
     assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
+  @Test
+  void afterASparseStartDroppedWeightsAreZeroAndReturnAsZero() {
+    TrainingRun sparse = TestRecords.definition().build();
+    sparse.getPruning().setStartDensity(1.0);
+    ModelFold fold = started(TrainingPlan.of(sparse, 0), false);
+    MaskPublished odds = TestRecords.published(2, 3, odd);
+    history().stream().filter(record -> !record.equals(odds)).forEach(r -> take(fold, r));
+    assertModel(fold.checkpointUnder(odds), 1 + 2 + 4, 0, 0);
+
+    fold.onMask(odds);
+
+    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 0, 8 + 16);
+  }
+
   /** The pruning service may write a checkpoint before it reads its newest mask back. */
   @Test
   void aCheckpointUnderTheMaskBeforeLeadsToTheSameModel() {

@@ -33,6 +33,7 @@ class MaskPolicyTest {
         .containsExactly(
             "magnitude",
             "none",
+            "probe",
             "prunefl",
             "random-sparse", // the example of docs/algorithms.md
             "snip",
@@ -208,7 +209,7 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .filteredOn(MaskPolicy::needsDensity)
         .extracting(MaskPolicy::name)
-        .containsExactly("magnitude", "random-sparse", "snip");
+        .containsExactly("magnitude", "probe", "random-sparse", "snip");
   }
 
   @Test

@@ -246,6 +246,8 @@ final class LiveRun {
       json.put("removed", decision.getRemoved().stream().mapToInt(Integer::intValue).sum());
       json.put("regrown", decision.getRegrown().stream().mapToInt(Integer::intValue).sum());
     }
+    ObjectNode figures = json.putObject("figures");
+    mask.getFigures().forEach(figure -> figures.put(figure.getName(), figure.getValue()));
     if (mask.getCost() != null) {
       json.put("link", Figures.speed(mask.getCost().getProfile().getBytesPerSecond()));
       json.put("statements", mask.getCost().getStatements().size());

@@ -1,6 +1,7 @@
 package io.coppice.page.live;
 
 import io.coppice.common.Buffers;
+import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader;
@@ -89,7 +90,8 @@ final class MaskStore {
   private static byte[] bits(MaskPublished mask) {
     ByteArrayOutputStream bits = new ByteArrayOutputStream();
     for (LayerMask layer : mask.getLayers()) {
-      bits.writeBytes(Buffers.toArray(layer.getBitmap()));
+      int weights = layer.getShape().stream().reduce(1, Math::multiplyExact);
+      bits.writeBytes(ZeroRuns.decodeBits(Buffers.toArray(layer.getBitmap()), weights));
     }
     return bits.toByteArray();
   }

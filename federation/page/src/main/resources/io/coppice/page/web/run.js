@@ -271,6 +271,12 @@ function legend({ mask, before }) {
           <span>after ${roundName(mask.effectiveRound - 1)}</span>
         `
       : nothing}
+    ${mask?.figures?.probes === undefined
+      ? nothing
+      : html`<p>
+          ${count(mask.figures.grown)} probes stayed, and ${count(mask.figures.dropped)} older weights were dropped.
+          The next round tries out ${count(mask.figures.probes, 'probe')}: random weights that start at zero.
+        </p>`}
     ${mask?.link ? html`<span>for a link of ${mask.link}, as measured by ${count(mask.statements, 'agent')}</span>` : nothing}
     <p>Each ring is a layer, each ray a neuron or channel, each leaf an agent.</p>
   `;

@@ -30,6 +30,7 @@ import io.coppice.learning.training.SoloTrainer;
 import io.coppice.learning.training.SoloTrainer.Trial;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.pruning.SparseStart;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.InitialModel;
@@ -254,10 +255,15 @@ public record Personalisation(
           judge,
           Optional.empty());
     }
-    SoloTrainer solo = run.soloTrainer(initial, pause);
+    SoloTrainer solo = run.soloTrainer(initial, Mask.full(run.layout()), pause);
+    if (run.startsSparse() && run.definition().getModel() == null) {
+      // The dense network would cost the device several times as much as the whole run.
+      float[] sparse = SparseStart.rescaled(run.layout(), initial, common.mask().density());
+      solo = run.soloTrainer(sparse, Mask.ofNonZero(run.layout(), sparse), pause);
+    }
     Trial baseline = solo.search(parts.train(), parts.test(), run.soloLearningRate());
-    Own alone =
-        new Own(dense.apply(test.isPresent() ? solo.finish(baseline, all) : baseline.model()));
+    float[] trained = test.isPresent() ? solo.finish(baseline, all) : baseline.model();
+    Own alone = new Own(common.with(common.architecture(), solo.mask(), trained));
     return keep(common, alone, Skipped.OTHER_NETWORK, judge);
   }
 
@@ -371,7 +377,8 @@ public record Personalisation(
    * other partners have contributed in earlier runs.
    */
   public static float[] initial(EventLog log, TrainingPlan run) {
-    return run.continuesFrom().isPresent() && !run.algorithm().solvesHead()
+    return run.definition().getModel() == null
+            || (run.continuesFrom().isPresent() && !run.algorithm().solvesHead())
         ? run.initialParameters()
         : InitialModel.of(log, run);
   }
@@ -438,6 +445,10 @@ public record Personalisation(
     lines.add(
         "Against alone: %s.%s"
             .formatted(text(gain), addsNothing() ? " Joining added nothing measurable here." : ""));
+    if (aloneModel.mask().density() < 1 && aloneModel.blend().isEmpty()) {
+      lines.add(
+          "The model trained alone is as sparse as the common one; a dense one may score higher.");
+    }
     if (!isUnseen) {
       lines.add(
           "These scores are too high, because the common model trained on these samples, and they"

@@ -48,6 +48,11 @@ final class TrainerWork {
     this.trainer = trainer;
     this.samples = samples;
     this.say = say;
+    if (run.definition().getTraining().getMaxGradientNorm() > 0) {
+      say.info(
+          "In run %s, 'coppice join' clips gradients to norm %s. Coppice does not clip those of your own trainer.",
+          run.id(), run.definition().getTraining().getMaxGradientNorm());
+    }
     rounding = new RoundingCheck(run);
     importance = new ImportanceSum(run);
     weight =

@@ -95,7 +95,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
     problems.expect(
         defined.upload() == DecisionUpload.NOTHING,
         Settings.POLICY,
-        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, units, magnitude or snip.",
+        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, probe, units, magnitude or snip.",
         run.getPruning().getPolicy());
     problems.expect(
         defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),

@@ -1,0 +1,185 @@
+package io.coppice.planner;
+
+import static io.coppice.run.settings.Settings.DENSITY;
+import static io.coppice.run.settings.Settings.MAX_DENSITY;
+import static io.coppice.run.settings.Settings.MAX_TRAFFIC;
+import static io.coppice.run.settings.Settings.POLICY;
+import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
+import static io.coppice.run.settings.Settings.SHARE;
+import static io.coppice.run.settings.Settings.START_DENSITY;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
+import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.user.UserError;
+import io.coppice.data.Notation;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.pruning.SparseStart;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.SizeLimit;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.Magnitude;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.Probing;
+import io.coppice.schemas.TrainingRun;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Plans runs that prune single weights down to a size, which the user gives as a density or as a
+ * traffic limit. Untrained weights start sparse; all others are pruned while they train.
+ */
+final class DensityDefaults {
+
+  private DensityDefaults() {}
+
+  /** Gives a private run the variant of the user's policy that suits it. */
+  static void resolvePolicy(RunDraft draft) {
+    draft
+        .policy()
+        .filter(policy -> draft.isPrivate() && !policy.inPrivateRuns().equals(policy.name()))
+        .ifPresent(policy -> draft.reinterpret(POLICY, policy.inPrivateRuns()));
+  }
+
+  static void choose(RunDraft draft) {
+    if (!draft.given().trainsNetwork() || draft.solves()) {
+      return;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    boolean hasLimit = draft.isPrivate() && draft.get(MAX_TRAFFIC).isPresent();
+    boolean hasDensity = draft.get(DENSITY).isPresent();
+    boolean choosesPolicy =
+        !draft.given().has(POLICY, MAX_DENSITY)
+            && !SizeLimit.of(run).isSet()
+            && (hasLimit || (hasDensity && (draft.isPrivate() || !ImportedNetwork.hasLayers(run))));
+    if (choosesPolicy) {
+      choosePolicy(draft, run);
+    }
+    if (hasLimit && !hasDensity && draft.policy().filter(MaskPolicy::needsDensity).isPresent()) {
+      TrafficLimit.fit(
+          draft,
+          run,
+          density -> chooseDensity(draft, run, density, "the largest that fits the traffic limit"));
+    } else if (startsSparse(draft)) {
+      chooseDensity(
+          draft,
+          run,
+          draft.get(DENSITY).orElseGet(() -> defaultDensity(draft, run)),
+          "the default of prunefl");
+    }
+    if (choosesPolicy
+        && draft.isPrivate()
+        && !draft.continues()
+        && draft.is(POLICY, Magnitude.NAME)) {
+      draft.tell(
+          Diagnostic.info(
+              "The run starts with all weights, because %s, and a sparse start harms trained ones. On untrained weights, --pruning prunefl saves more traffic.",
+              InitialWeights.of(draft, run) == InitialWeights.TRAINED
+                  ? "the file has trained or frozen weights"
+                  : "the file has no normalisation layers that show whether they are trained"));
+    }
+    if (draft.given().has(START_DENSITY) && draft.continues()) {
+      throw UserError.badInput(
+          "Retraining keeps the earlier run's mask; leave %s out.", START_DENSITY);
+    }
+    if (run.getModel() != null
+        && !draft.continues()
+        && (startsSparse(draft) || draft.given().has(START_DENSITY))) {
+      pruneFile(draft, InitialWeights.of(draft, run));
+    }
+  }
+
+  private static void choosePolicy(RunDraft draft, TrainingRun run) {
+    draft.forget(SHARE);
+    draft.forget(RECONFIGURE_EVERY);
+    if (draft.isPrivate() && InitialWeights.of(draft, run) == InitialWeights.UNTRAINED) {
+      draft.choose(POLICY, Probing.NAME, "the weights are untrained, so the run can start sparse");
+    } else {
+      draft.choose(POLICY, Magnitude.NAME, "it reaches a given density without extra uploads");
+    }
+  }
+
+  private static boolean startsSparse(RunDraft draft) {
+    return draft
+        .policy()
+        .filter(policy -> policy.needsDensity() && policy.uses(START_DENSITY))
+        .isPresent();
+  }
+
+  private static double defaultDensity(RunDraft draft, TrainingRun run) {
+    double present = present(draft, run);
+    double density =
+        draft.facts().rivalDensity().orElse(present < 1 ? present : Probing.DEFAULT_DENSITY);
+    draft.tell(
+        Diagnostic.info(
+            "The run takes density %s. To choose another size, give --density or --max-traffic.",
+            Notation.plain(density, 2)));
+    return density;
+  }
+
+  /** The density of the earlier run's model or of the user's file; 1 for a new network. */
+  static double present(RunDraft draft, TrainingRun run) {
+    return draft
+        .facts()
+        .previous()
+        .map(previous -> previous.mask().density())
+        .orElseGet(() -> ImportedNetwork.density(run));
+  }
+
+  private static void chooseDensity(RunDraft draft, TrainingRun run, double density, String why) {
+    draft.choose(DENSITY, density, why);
+    if (!startsSparse(draft)) {
+      return;
+    }
+    double present = present(draft, run);
+    if (draft.continues()) {
+      draft.choose(START_DENSITY, present, "retraining starts from the earlier mask");
+    } else if (present < 1 || InitialWeights.of(draft, run) == InitialWeights.TRAINED) {
+      draft.choose(
+          START_DENSITY,
+          Math.min(present, density),
+          "trained weights are pruned no further than needed");
+    }
+  }
+
+  /** Readers prune weights from the seed themselves, but those of a file must travel sparse. */
+  private static void pruneFile(RunDraft draft, InitialWeights weights) {
+    TrainingRun run = new DefinitionBuilder(draft).build();
+    ParameterLayout layout = ImportedNetwork.layout(run.getModel());
+    float[] dense = draft.parameters().orElseThrow();
+    double density = ImportedNetwork.density(run);
+    draft.replaceParameters(
+        weights == InitialWeights.TRAINED
+            ? SparseStart.pruned(layout, dense, density)
+            : SparseStart.rescaled(layout, dense, density));
+    if (weights == InitialWeights.TRAINED) {
+      draft.tell(
+          Diagnostic.warning(
+              "sparse-start-of-trained-weights",
+              "The file has trained or frozen weights, and pruning before the training can cost them much accuracy. Freezing layers usually saves more traffic (docs/pytorch.md)."));
+    } else if (weights == InitialWeights.UNKNOWN) {
+      draft.tell(
+          Diagnostic.info(
+              "The file's weights are pruned and rescaled as if they were untrained. If they are trained, use --pruning magnitude."));
+    }
+  }
+
+  /** Says which embedding tables a run leaves whole; empty if it has none, or prunes nothing. */
+  static Optional<Diagnostic> aboutEmbeddings(TrainingRun definition) {
+    TrainingPlan run = TrainingPlan.of(definition, 0);
+    List<ParameterTensor> tables =
+        run.layout().tensors().stream()
+            .filter(tensor -> RunDefinition.isEmbedding(definition, tensor))
+            .toList();
+    if (tables.isEmpty() || (run.prunesNothing() && !run.startsSparse())) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Diagnostic.info(
+            "Embedding tables are never pruned, so the density refers to the other weights. %s travel in each round, unless you freeze them: %s.",
+            Figures.count(
+                tables.stream().mapToLong(ParameterTensor::size).sum(), "embedding weight"),
+            Figures.list(tables.stream().map(ParameterTensor::layer).toList(), 3)));
+  }
+}

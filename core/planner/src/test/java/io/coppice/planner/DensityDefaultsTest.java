@@ -1,0 +1,132 @@
+package io.coppice.planner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterTensor;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.TestRecords;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.ModelFile;
+import io.coppice.run.view.RunCosts;
+import io.coppice.schemas.DecisionUpload;
+import io.coppice.schemas.PruningPolicy;
+import io.coppice.schemas.TrainingRun;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class DensityDefaultsTest {
+
+  private static final String FILE = "rounds=8 model.file=src/test/resources/";
+
+  private static Plan plan(String settings) {
+    return RunPlanner.plan(PruningDefaultsTest.draft(settings), Facts.of(Purpose.EXPERIMENT));
+  }
+
+  private static TrainingPlan run(String settings) {
+    return TrainingPlan.of(plan(settings).definition(), 0);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "pruning.policy=prunefl, probe, takes density 0.1",
+    "pruning.policy=prunefl privacy.epsilon=8, probe, takes density 0.1",
+    "pruning.policy=prunefl pruning.reconfigure-every=2, probe, does not use",
+    "pruning.policy=prunefl privacy=false, prunefl, ''",
+    "pruning.density=0.2, probe, ''",
+    "max-traffic=1GB, none, within the limit",
+    "max-traffic=1GB pruning.policy=prunefl, none, within the limit",
+    FILE + "untrained.npz pruning.density=0.2, probe, Embedding tables are never pruned",
+    FILE + "untrained.npz privacy=false, prunefl, ''",
+    FILE + "trained.npz privacy=false, none, ''",
+    FILE + "trained.npz pruning.density=0.2, magnitude, has trained or frozen weights",
+    FILE + "frozen.npz pruning.density=0.2, magnitude, has trained or frozen weights",
+    FILE + "convolutional.npz pruning.density=0.2, magnitude, --pruning prunefl saves more",
+    FILE + "convolutional.npz pruning.policy=prunefl, probe, as if they were untrained",
+    FILE + "trained.npz pruning.policy=prunefl, probe, can cost them much accuracy"
+  })
+  void onlyUntrainedWeightsStartSparseByDefault(String settings, String policy, String note) {
+    Plan plan = plan(settings);
+    assertThat(plan.definition().getPruning().getPolicy()).isEqualTo(policy);
+    assertThat(plan.diagnostics().toString()).contains(note);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"untrained.npz, 0.1, true", "trained.npz, 0.3, false"})
+  void aFileIsPrunedBeforeItsDigestsAreTaken(String file, double density, boolean isRescaled) {
+    Plan plan = plan(FILE + file + " pruning.policy=prunefl pruning.density=0.3");
+    TrainingPlan run = TrainingPlan.of(plan.definition(), 0);
+    float[] dense = ModelFile.parameters(Path.of("src/test/resources", file));
+    float[] sparse = plan.parameters().get().orElseThrow();
+    Mask mask = Mask.ofNonZero(run.layout(), sparse);
+
+    assertThat(ImportedNetwork.changed(run, sparse)).isEmpty();
+    assertThat(run.layout().prunable()).extracting(ParameterTensor::layer).containsExactly("fc");
+    assertThat(mask.density()).isEqualTo(density);
+    assertThat(Arrays.equals(sparse, mask.appliedTo(dense))).isEqualTo(!isRescaled);
+  }
+
+  @Test
+  void aLimitTakesTheLargestDensityThatFits() {
+    TrainingPlan run = run("rounds=8 max-traffic=3MB");
+    double next = run.definition().getPruning().getTargetDensity() + 0.01;
+
+    assertThat(RunCosts.most(run).keeper().total()).isBetween(2.6e6, 2.75e6);
+    assertThat(Recipe.deviations(run))
+        .containsOnlyKeys("rounds", "pruning.policy", "pruning.density");
+    assertThatThrownBy(() -> plan("rounds=8 max-traffic=3MB pruning.density=" + next))
+        .hasMessageContaining("smallest limit");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "rounds=8",
+    "rounds=3",
+    "rounds=8 pruning.policy=magnitude",
+    "pruning.policy=units",
+    FILE + "convolutional.npz"
+  })
+  void anImpossibleLimitNamesOneThatWorks(String settings) {
+    String refusal = catchThrowable(() -> plan(settings + " max-traffic=1kB")).getMessage();
+    String smallest = refusal.replaceFirst(".* can meet is (\\S+B)\\..*", "$1");
+
+    long limit = plan(settings + " max-traffic=" + smallest).definition().getMaxTraffic();
+
+    assertThatThrownBy(() -> plan(settings + " max-traffic=" + limit * 9 / 10 + "B"))
+        .hasMessageContaining(smallest);
+  }
+
+  @Test
+  void retrainingStartsFromTheEarlierMask() {
+    TrainingPlan first = run("rounds=8 max-traffic=3MB");
+    Facts after = Plans.after(first, TestRecords.half(first, 0), List.of());
+
+    PruningPolicy next = Plans.define(new Overrides(), after).getPruning();
+    PruningPolicy rest = Plans.define(Continuation.rest(first, 2, _ -> {}), after).getPruning();
+
+    assertThat(
+            Plans.define(new Overrides().set("pruning.policy=prunefl"), after)
+                .getPruning()
+                .getTargetDensity())
+        .isEqualTo(0.5);
+    assertThat(next.getPolicy()).isEqualTo("none");
+    assertThat(next.getStartDensity()).isNull();
+    assertThat(rest.getStartDensity()).isEqualTo(0.5);
+    assertThat(rest.getTargetDensity())
+        .isEqualTo(first.definition().getPruning().getTargetDensity());
+  }
+
+  @Test
+  void ownersAreAskedAboutAForgedUploadOfImportance() {
+    TrainingRun forged = plan("").definition();
+    forged.getPruning().getDecisions().setUpload(DecisionUpload.IMPORTANCE);
+    assertThat(Recipe.deviations(TrainingPlan.of(forged, 0)))
+        .containsOnlyKeys("pruning.decisions.upload");
+  }
+}
