@@ -55,7 +55,7 @@ def build(network, side):
     return nn.Sequential(*blocks, nn.AdaptiveAvgPool2d(1), nn.Flatten()), nn.Sequential(nn.LazyLinear(10))
 
 
-def train_round(model, images, labels, options, steps, rate):
+def train_round(model, images, labels, options, steps, rate, masks):
     """Returns the mean of the partners' updates, and leaves the model unchanged."""
     start = {name: value.clone() for name, value in model.state_dict().items()}
     mean = dict.fromkeys(start, 0)
@@ -65,6 +65,8 @@ def train_round(model, images, labels, options, steps, rate):
         for batch in partner * options.samples + torch.randint(options.samples, (steps, BATCH)):
             optimiser.zero_grad()
             functional.cross_entropy(model(images[batch]), labels[batch]).backward()
+            for name, mask in masks.items():
+                model.get_parameter(name).grad *= mask
             if options.clip:
                 nn.utils.clip_grad_norm_(model.parameters(), options.clip)
             optimiser.step()
@@ -86,6 +88,52 @@ def server_step(model, mean, moments, options, fading):
             steps[name] = 0.03 * first / (second.sqrt() + 0.001)
         moments[name] = first, second
     model.load_state_dict({name: value + steps[name] for name, value in model.state_dict().items()})
+
+
+def largest(scores, count):
+    """Marks about so many of the highest positive scores, over all layers."""
+    least = torch.cat([score.flatten() for score in scores.values()]).topk(max(1, int(count))).values[-1]
+    return {name: (score >= least) & (score > 0) for name, score in scores.items()}
+
+
+class Probes:
+    """Imitates the policy 'probe' of docs/policies.md."""
+
+    def __init__(self, model, density, rounds):
+        self.weights = {name: value.data for name, value in model.named_parameters() if value.dim() > 1}
+        self.decisions = int(0.75 * rounds)
+        self.final = density * sum(map(torch.numel, self.weights.values()))
+        scores = {}
+        for name, weight in self.weights.items():
+            squares, order = weight.flatten().square().sort(descending=True)
+            scores[name] = (squares / squares.cumsum(0))[order.argsort()].view_as(weight)
+        self.settled = self.masks = largest(scores, self.final / 3)
+        for name, weight in self.weights.items():
+            rows = weight.flatten(1)
+            norms = rows.norm(dim=1, keepdim=True)
+            weight *= self.settled[name]
+            if not list(model.buffers()):
+                rows.copy_(functional.normalize(rows) * norms)
+        self.add_probes(0.5)
+
+    def add_probes(self, share):
+        self.masks = {
+            name: kept | (~self.masks[name] & (torch.rand(kept.shape) < share * kept.sum() / (~self.masks[name]).sum()))
+            for name, kept in self.settled.items()}
+
+    def decide(self, number, mean, moments):
+        done = (number + 1) / self.decisions
+        if done > 1:
+            return
+        scores = {}
+        for name, weight in self.weights.items():
+            is_large = weight.abs() >= weight[self.settled[name]].abs().quantile(0.3 * 0.5**done)
+            scores[name] = mean[name].square().masked_fill(self.settled[name] & is_large, torch.inf)
+        self.settled = largest(scores, self.final * 3 ** (done - 1))
+        for name, weight in self.weights.items():
+            weight *= self.settled[name]
+            moments[name] = [moment * self.settled[name] for moment in moments[name]]
+        self.add_probes(0.5 if done < 1 else 0)
 
 
 def directions(rows):
@@ -111,12 +159,17 @@ def attack(options, seed, rounds, steps):
     targets = torch.cat([members, -1 - torch.arange(len(members))])
     exposed, alignment = torch.zeros(len(targets), dtype=bool), torch.zeros(len(targets))
     moments = {}
+    model(images[:1])  # creates the lazy layers
+    probes = Probes(model, options.density, rounds) if options.density else None
     for number in range(rounds):
         features = body(images[targets]).detach()
         outputs = head[0](features)
         (errors,) = torch.autograd.grad(functional.cross_entropy(head[1:](outputs), labels[targets]), outputs)
-        mean = train_round(model, images, labels, options, steps, RATE * options.decay**number)
+        mean = train_round(model, images, labels, options, steps, RATE * options.decay**number,
+                           probes.masks if probes else {})
         server_step(model, mean, moments, options, min(1, 2 * (rounds - 1 - number) / rounds))
+        if probes:
+            probes.decide(number, mean, moments)
         change = mean["1.0.weight"].flatten(1)
         exposed |= (directions(features.flatten(1)) @ directions(change).T).abs().amax(1) > SAME
         # A member's gradient is a part of the sum, so the two point the same way.
@@ -137,6 +190,7 @@ def main():
     parser.add_argument("--decay", type=float, default=1, help="multiplies the learning rate after each round")
     parser.add_argument("--server", choices=["plain", "momentum", "adam"], default="plain")
     parser.add_argument("--momentum", type=float, default=0.8, help="of --server momentum")
+    parser.add_argument("--density", type=float, help="start sparse, and grow to this density with probes")
     parser.add_argument("--seeds", type=int, default=1, help="print the means of so many trials")
     options = parser.parse_args()
     torch.set_flush_denormal(True)

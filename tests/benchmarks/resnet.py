@@ -19,11 +19,10 @@ from meters import Proxy, free_port
 
 RUNS = {
     "a quarter of the channels": "--pruning none --narrow",
-    "magnitude": "--density 0.05",
+    "magnitude": "--pruning magnitude",
     "dense": "--pruning none",
     "dense, 3 rounds": "--pruning none --rounds 3",
-    # Uploading importance costs as much as four dense rounds, so one large decision suits PruneFL best.
-    "prunefl": "--pruning prunefl --set pruning.reconfigure-every=6 --set pruning.max-decrease=0.9",
+    "prunefl": "--pruning prunefl",
 }
 
 
