@@ -9,7 +9,6 @@ import io.coppice.common.CoppiceVersion;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -121,9 +120,20 @@ public final class RunArchiver {
     List<String> earlier =
         log.runs().stream()
             .filter(other -> inTheWay.contains(other.id()) && other.since() < end)
-            .map(RunDefinition::id)
+            .map(other -> archivedWith(other.id(), all))
+            .distinct()
             .toList();
     return new Result(exported, bytes, earlier);
+  }
+
+  /** Statistics are archived with their training run, so that is the run to name. */
+  private static String archivedWith(String id, List<RunView> all) {
+    List<TrainingPlan> runs = all.stream().map(RunView::run).toList();
+    return runs.stream()
+        .filter(run -> run.id().equals(id))
+        .flatMap(run -> runs.stream().map(TrainingPlan::id).filter(run::precedes))
+        .findFirst()
+        .orElse(id);
   }
 
   /** The newest run with a model, and those that unfinished runs continue. */
