@@ -87,7 +87,9 @@ class NoiseByDefaultTest extends CoalitionStory {
     awaitEnd("tumours-2");
     assertThat(command("result tumours-2 --out", operator.file("second")))
         .containsPattern("AUC (0\\.9[5-9]|1)");
-    String check = "audit verify --model " + operator.file("second/model.onnx");
+    // Under noise, the initial model may stay the best, and an audit refers that to the first run.
+    command("model export tumours-2 --round 24 --out", operator.file("model.onnx"));
+    String check = "audit verify --model " + operator.file("model.onnx");
     assertThat(command(check))
         .contains("model.onnx is verified")
         .doesNotContain("guarantee in the file");
