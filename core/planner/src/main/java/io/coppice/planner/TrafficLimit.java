@@ -136,8 +136,9 @@ final class TrafficLimit {
             && !draft.continues()
             && run.getPruning().getStartDensity() == null
         ? "The run starts with all weights. If they are untrained, --pruning prunefl needs less."
-        : "A smaller network, or fewer --rounds than %d, would need less."
-            .formatted(run.getRounds());
+        : "A smaller network would need less, and so would fewer --rounds than %d%s."
+            .formatted(
+                run.getRounds(), draft.hasDifferentialPrivacy() ? "" : " with more --local-steps");
   }
 
   /** The smallest limit for a run and its statistics, in bytes. Keepers pay most. */

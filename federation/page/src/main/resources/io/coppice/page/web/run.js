@@ -275,7 +275,9 @@ function legend({ mask, before }) {
       ? nothing
       : html`<p>
           ${count(mask.figures.grown)} probes stayed, and ${count(mask.figures.dropped)} older weights were dropped.
-          The next round tries out ${count(mask.figures.probes, 'probe')}: random weights that start at zero.
+          ${mask.figures.probes > 0
+            ? `The next round tries out ${count(mask.figures.probes, 'probe')}: random weights that start at zero.`
+            : 'No new probes follow.'}
         </p>`}
     ${mask?.link ? html`<span>for a link of ${mask.link}, as measured by ${count(mask.statements, 'agent')}</span>` : nothing}
     <p>Each ring is a layer, each ray a neuron or channel, each leaf an agent.</p>
