@@ -89,7 +89,7 @@ class RunConsentTest {
         "privacy.range=100",
         "rounds=1000",
         "model.width=128",
-        "pruning.policy=prunefl",
+        "pruning.policy=probe",
         "encoding.bits=0"
       })
   @Tag("slow")

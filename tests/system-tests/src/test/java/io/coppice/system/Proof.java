@@ -251,7 +251,11 @@ final class Proof {
         log.models().stream().sorted(Comparator.comparing(CheckpointShard::getShard)).toList();
     ByteBuffer all =
         ByteBuffer.allocate(Float.BYTES * run.layout().size()).order(ByteOrder.LITTLE_ENDIAN);
-    shards.forEach(shard -> all.put(shard.getValues().duplicate()));
+    for (CheckpointShard shard : shards) {
+      for (float value : ZeroRuns.decodeFloats(shard.getValues(), shard.getValueCount())) {
+        all.putFloat(value);
+      }
+    }
     int from = 0;
     for (TensorDefinition tensor : run.definition().getModel().getTensors()) {
       int bytes = Float.BYTES * tensor.getShape().stream().reduce(1, (a, b) -> a * b);

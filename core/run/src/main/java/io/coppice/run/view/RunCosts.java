@@ -72,8 +72,8 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
             / (rounds * RoundTraffic.unpruned(run, 0).update());
   }
 
-  /** The traffic of some rounds together, and that of the last one. */
-  private record Rounds(RoundTraffic total, RoundTraffic last) {}
+  /** The traffic of some rounds together, that of the last one, and the density after it. */
+  private record Rounds(RoundTraffic total, RoundTraffic last, double density) {}
 
   /** Adds up the first rounds, following the policy's lowest or highest densities. */
   private static Rounds follow(
@@ -92,7 +92,7 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
         density = isLeast ? range.least() : range.most();
       }
     }
-    return new Rounds(total, last);
+    return new Rounds(total, last, density);
   }
 
   private static RunCosts of(TrainingPlan run, int rounds, double agents, boolean isLeast) {
@@ -103,11 +103,11 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     Rounds forecast = follow(run, rounds, density, isLeast);
     RoundTraffic total = forecast.total();
     double start = RoundTraffic.modelBytes(run, ImportedNetwork.density(settings));
-    Double target = settings.getPruning().getTargetDensity();
-    double model =
-        run.prunesNothing()
-            ? start
-            : RoundTraffic.modelBytes(run, run.startsSparse() && target != null ? target : 1);
+    // The moments of pruned weights are always 0, but most policies leave them their values.
+    double active = RoundTraffic.modelBytes(run, forecast.density());
+    double checkpoint =
+        (run.startsSparse() ? active : Math.max(start, active))
+            + active * run.momentsPerParameter();
     double firstModel = settings.getModel() == null ? 0 : start;
     double download =
         firstModel + RoundTraffic.maskBytes(run, density) + total.aggregate() + total.mask();
@@ -119,8 +119,7 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
     int earlier =
         (rounds - 1) / settings.getCheckpointEvery()
             + Math.min(run.decisions().count(), rounds / 10);
-    double checkpoints =
-        firstModel + (isLeast ? 1 : 1 + earlier) * model * (1 + run.momentsPerParameter());
+    double checkpoints = firstModel + (isLeast ? 1 : 1 + earlier) * checkpoint;
     double envelopes = isLeast ? 0 : senders * rounds * ENVELOPE_BYTES;
     // A partner verifies the mask decisions and the last round's sum, even if it has no keeper.
     // Open runs with known layers are forecast for plain agents, which verify nothing.
