@@ -46,6 +46,9 @@ public final class DefinitionValidator {
    */
   private static final double LARGEST_ADAM_RATE = 0.1;
 
+  /** Nothing else limits the classes of an .npz network, and every reader lists their names. */
+  private static final int MAX_CLASSES = 1_000_000;
+
   private DefinitionValidator(TrainingRun run) {
     this.run = run;
   }
@@ -268,6 +271,13 @@ public final class DefinitionValidator {
     }
     try {
       TrainingPlan.of(run, 0);
+      int classes = run.getArchitecture().getClasses();
+      expect(
+          classes <= MAX_CLASSES,
+          Settings.CLASSES,
+          "model.classes is %d; it must be at most %d.",
+          classes,
+          MAX_CLASSES);
       expect(
           run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
           Settings.INITIAL_PRUNING,

@@ -60,6 +60,7 @@ class DefinitionValidatorTest {
     refuses("agents.quorum", run -> run.getParticipation().setQuorum(3));
     refuses("agents.participants", run -> run.getParticipation().setParticipants(3));
     refuses("model.input", run -> run.getArchitecture().setNetwork("vgg11"));
+    refuses("model.classes", run -> run.getArchitecture().setClasses(1_000_001));
     refuses("model.input", run -> run.getCost().setComputationSecondsPerWeight(List.of(1.0)));
     refuses("training.local-steps", run -> run.getTraining().setLocalSteps(Integer.MAX_VALUE));
     TrustedKey noKey = Definitions.trusted("a", ByteBuffer.allocate(3));
