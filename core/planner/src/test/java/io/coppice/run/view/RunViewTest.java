@@ -517,6 +517,10 @@ class RunViewTest {
 
     assertThat(play(run, null, best, best, best, right(80, 80, 0.4)).resultRound()).isEqualTo(3);
     assertThat(Assessment.of(play(run, null, best, best)).text()).contains("still has probes");
+
+    definition.getPruning().setTargetDensity(0.5);
+    RunView stunted = play(TrainingPlan.of(definition.build(), 42), null, best, best, best, best);
+    assertThat(Assessment.of(stunted).text()).contains("grew only to", "instead of 0.5");
   }
 
   /** A finished run whose network of 300 and 100 neurons keeps 10 and 10 after round 1. */

@@ -85,13 +85,21 @@ public record Assessment(Level level, String text) {
   }
 
   private static String aboutProbes(RunView run) {
-    boolean hasProbes =
-        run.run().startsSparse()
-            && run.finished().isPresent()
-            && run.run().decisions().contains(run.resultRound() + 1);
-    return hasProbes
-        ? "The model is from before the last pruning decision, so it still has probes, and may exceed its density."
-        : "";
+    TrainingPlan plan = run.run();
+    if (!plan.startsSparse() || run.finished().isEmpty() || run.lastClosedRound() < 0) {
+      return "";
+    }
+    if (plan.decisions().contains(run.resultRound() + 1)) {
+      return "The model is from before the last pruning decision, so it still has probes (weights on trial), and may exceed its density.";
+    }
+    Double wanted = plan.definition().getPruning().getTargetDensity();
+    return run.mask()
+        .filter(mask -> wanted != null && mask.density() < 0.9 * wanted)
+        .map(
+            mask ->
+                "The model grew only to density %s instead of %s, because training changed too few weights. More rounds, or a higher pruning.start-density, let it grow further."
+                    .formatted(Notation.plain(mask.density(), 2), Notation.plain(wanted, 2)))
+        .orElse("");
   }
 
   private static Assessment withSize(RunView run, Assessment model) {
