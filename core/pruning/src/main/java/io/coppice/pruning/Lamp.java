@@ -48,10 +48,20 @@ public final class Lamp {
     for (ParameterTensor weight : mask.layout().prunable()) {
       BitSet active = mask.bits(layers.size());
       double surplus = 1 - (wanted + 1.0) / active.cardinality();
-      layers.add(
-          surplus > 0.5 ? SmallestWeights.largest(weight, active, parameters, surplus) : active);
+      // SmallestWeights refuses NaN, but a diverged model must still get a mask.
+      boolean isCut = surplus > 0.5 && !hasNan(weight, parameters);
+      layers.add(isCut ? SmallestWeights.largest(weight, active, parameters, surplus) : active);
     }
     return Mask.of(mask.layout(), layers);
+  }
+
+  private static boolean hasNan(ParameterTensor weight, float[] parameters) {
+    for (int i = weight.offset(); i < weight.end(); i++) {
+      if (Float.isNaN(parameters[i])) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private static Mask keep(Mask mask, float[] parameters, int wanted) {

@@ -79,4 +79,12 @@ class LampTest {
 
     assertThat(Lamp.prune(FULL, parameters, 0.5).density()).isBetween(0.5, 0.625);
   }
+
+  @Test
+  void aDivergedModelStillGetsAMask() {
+    Mask full = Mask.full(ParameterLayout.builder().weight("fc", List.of(1, 100)).build());
+    float[] parameters = new float[100];
+    parameters[3] = Float.NaN;
+    assertThat(Lamp.prune(full, parameters, 0.1).kept()).isEqualTo(10);
+  }
 }
