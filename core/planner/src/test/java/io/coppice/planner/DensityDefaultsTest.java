@@ -9,6 +9,7 @@ import io.coppice.common.model.ParameterTensor;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.ModelFile;
 import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.DecisionUpload;
@@ -128,5 +129,12 @@ class DensityDefaultsTest {
     forged.getPruning().getDecisions().setUpload(DecisionUpload.IMPORTANCE);
     assertThat(Recipe.deviations(TrainingPlan.of(forged, 0)))
         .containsOnlyKeys("pruning.decisions.upload");
+  }
+
+  @Test
+  void aForgedUploadOfImportanceIsInvalidWithNoise() {
+    TrainingRun forged = plan("privacy.epsilon=8 pruning.policy=prunefl").definition();
+    forged.getPruning().getDecisions().setUpload(DecisionUpload.IMPORTANCE);
+    assertThat(DefinitionValidator.fault(forged).orElseThrow()).contains("needs uploads");
   }
 }
