@@ -76,7 +76,8 @@ def laptop_figures(trial, run, traffic):
     }
 
 
-# The training of peers/flower_app.py. With other settings, the demo forgets its own pruning, so that is repeated.
+# The training of peers/flower_app.py. With other settings, the demo forgets its own
+# pruning, so that is repeated.
 AS_IN_FLOWER = "--set training.server-optimiser=adam --set training.max-gradient-norm=0".split()
 DEMO_PRUNING = "--rounds 50 --max-density 0.25 --density 0.12 --set pruning.reconfigure-every=10".split()
 
