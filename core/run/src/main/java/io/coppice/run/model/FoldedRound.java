@@ -57,6 +57,12 @@ public record FoldedRound(
     return after == before;
   }
 
+  /** A copy in which all vectors are null, so that {@link #isSkipped} means nothing. */
+  FoldedRound withoutVectors() {
+    return new FoldedRound(
+        closed, mask, null, null, null, null, proposed, cost, deltas, null, norms);
+  }
+
   /** This round as the input of a mask decision. */
   public RoundOutcome outcome(TrainingPlan run) {
     return new RoundOutcome(run, run.cost(cost), round(), mask, before, delta, after, upload);

@@ -62,7 +62,24 @@ public final class RunFollower implements AutoCloseable {
     /** Starts from the newest checkpoint, which is fastest. */
     NEWEST_CHECKPOINT,
     /** Starts from the initial model, so that the listener sees every round. */
-    INITIAL_MODEL
+    INITIAL_MODEL;
+
+    /** Aggregates of up to this size stay in a partner's cache, and are folded within seconds. */
+    private static final long MAX_REPLAYED_BYTES = 300_000_000;
+
+    /**
+     * The start that downloads least for an agent or a keeper. A partner verifies all aggregates of
+     * a private run anyway, and caches what it gets from a relay, so a checkpoint would come on
+     * top.
+     */
+    public static Start ofParticipant(EventLog log, TrainingPlan run) {
+      boolean isCached =
+          log.cluster().isRelayed()
+              && run.isPrivate()
+              && (run.lastRound() + 1) * run.aggregateBytes(run.layout().size())
+                  <= MAX_REPLAYED_BYTES;
+      return isCached || !run.algorithm().trainsNetwork() ? INITIAL_MODEL : NEWEST_CHECKPOINT;
+    }
   }
 
   private final EventLog log;

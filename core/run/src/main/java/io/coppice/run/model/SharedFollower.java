@@ -29,7 +29,7 @@ public final class SharedFollower implements AutoCloseable {
     /** The newest shared reading of each run, by run id. */
     private final Map<String, Reading> newest = new HashMap<>();
 
-    /** Follows from the newest checkpoint. */
+    /** Follows from {@link RunFollower.Start#ofParticipant}. */
     public synchronized SharedFollower follow(EventLog log, TrainingPlan run, Listener listener) {
       Reading reading = newest.get(run.id());
       News first = reading == null ? null : reading.first;
@@ -62,6 +62,7 @@ public final class SharedFollower implements AutoCloseable {
 
   private static final class Reading implements Listener {
     private final RunFollower follower;
+    private final boolean isPrivate;
     private int followers;
 
     /**
@@ -84,7 +85,10 @@ public final class SharedFollower implements AutoCloseable {
     private volatile long lag;
 
     Reading(EventLog log, TrainingPlan run) {
-      follower = new RunFollower(log, run, FoldDetail.MODEL, this);
+      follower =
+          new RunFollower(
+              log, run, FoldDetail.MODEL, RunFollower.Start.ofParticipant(log, run), this);
+      isPrivate = run.isPrivate();
     }
 
     /**
@@ -167,7 +171,10 @@ public final class SharedFollower implements AutoCloseable {
 
     @Override
     public void folded(FoldedRound round) {
-      coming.events.add(listener -> listener.folded(round));
+      // After an outage, one poll can fold more models than the heap holds. Only agents of open
+      // runs need them, to evaluate.
+      FoldedRound kept = isPrivate ? round.withoutVectors() : round;
+      coming.events.add(listener -> listener.folded(kept));
     }
 
     @Override
