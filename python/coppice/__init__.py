@@ -43,6 +43,8 @@ def join(
         run: str | None = None,
         open_runs: bool = False,
         max_epsilon: float | str | None = None,
+        keeper: bool | None = None,
+        quorum: int | str | None = None,
         directory: str | os.PathLike[str] | None = None,
         proxy: str | None = None,
 ) -> Arrays | None:
@@ -72,6 +74,10 @@ def join(
     max_epsilon -- how much all runs with differential privacy together may reveal about one sample, such as 8, "none"
                   or "8 always" (then you stay away from other runs); later starts remember it; by default, you
                   are asked
+    keeper     -- False runs no keeper in new runs. That saves traffic, but you rely on the other keepers; later starts
+                  remember it
+    quorum     -- accepts runs without noise that continue with only so many partners, although others may then learn
+                  your update; "all" takes that back; later starts remember it; by default, you are asked
     directory  -- keeps your key and your answers; by default, your name in the invitation
     proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
 
@@ -91,6 +97,7 @@ def join(
         return Bridge(trainer).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
             ownLoop=train is not None, buffers=list(trainer.buffers),
+            keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
 
 

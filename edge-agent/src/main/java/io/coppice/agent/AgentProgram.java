@@ -7,9 +7,11 @@ import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PrivacyBudget;
+import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.SchemaStore;
 import io.coppice.consent.Terms;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.AgentData;
 import io.coppice.run.settings.DisclosureLimits;
@@ -76,6 +78,9 @@ public final class AgentProgram extends Program {
       hideParamSyntax = true)
   private List<String> keepers = List.of();
 
+  @Option(names = "--quorum", paramLabel = "N")
+  private int quorum = QuorumConsent.ALL;
+
   @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
 
@@ -126,6 +131,7 @@ public final class AgentProgram extends Program {
   }
 
   Terms terms() {
+    UserError.checkAtLeast("--quorum", quorum, DefinitionRules.MIN_PARTNERS);
     Optional<String> definition = consent.read();
     PrivacyBudget.Limit limit =
         UserError.reading(
@@ -139,7 +145,7 @@ public final class AgentProgram extends Program {
     boolean isRequired = isImplied || privacy == Demand.required;
     boolean isCareful = isRequired || (maxEpsilon != null && limit.isFinite());
     return new Terms(
-        isRequired ? peers() : new Terms.Anybody(),
+        isRequired ? peers() : new Terms.Anybody(quorum),
         !isRequired,
         Terms.Weights.VERIFIED,
         allowsAnySettings,
@@ -207,7 +213,7 @@ public final class AgentProgram extends Program {
         throw UserError.badInput("--keepers names %s, who is not in %s.", keeper, partners);
       }
     }
-    return Terms.Listed.of(known, known.size(), keepers);
+    return Terms.Listed.of(known, quorum, keepers);
   }
 
   @Override

@@ -275,7 +275,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     if (state.isOver() || !isOwnName) {
       return;
     }
-    if (run.needsAllPartners()) {
+    if (run.isPrivate() && run.leastPartners(state.closedRounds()) >= run.partners().size()) {
       waiting =
           "The other partners wait for you: run %s cannot continue until you take part."
               .formatted(run.id());
@@ -436,7 +436,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     try {
       submit(update);
       limit.uploaded(secondsSince(start));
-      if (limit.elapsed() > limit.deadline()) {
+      if (limit.elapsed() > limit.deadline() && !run.hasNoiselessQuorum()) {
         turn.tooSlow("its update took " + Figures.duration(limit.elapsed()));
       }
     } catch (CancellationException e) {
@@ -547,8 +547,11 @@ public final class EdgeAgent extends RestartingWorker.Work {
     @Override
     public void tooSlow(String what) {
       String sentence =
-          "This device is too slow for %s of run %s, whose deadline is %s: %s."
-              .formatted(Figures.round(round), run.id(), Figures.duration(deadline()), what);
+          run.hasNoiselessQuorum()
+              ? "This device has missed round %d of run %s, because %s. If it was not offline, ask the operator for a longer privacy.patience."
+                  .formatted(round, run.id(), what)
+              : "This device is too slow for %s of run %s, whose deadline is %s: %s."
+                  .formatted(Figures.round(round), run.id(), Figures.duration(deadline()), what);
       slowness = slowness == null ? sentence : slowness;
       LOG.warn(sentence);
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
+import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.Terms;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
@@ -41,7 +42,8 @@ class AgentProgramTest {
     Terms terms = terms("--run=r --partners=LIST --keepers=east");
     assertThat(terms.allowsOpenRuns()).isFalse();
     assertThat(terms.peers())
-        .isEqualTo(Terms.Listed.of(TrustedKeysFile.readKeys(list), 1, List.of("east")));
+        .isEqualTo(
+            Terms.Listed.of(TrustedKeysFile.readKeys(list), QuorumConsent.ALL, List.of("east")));
     assertThat(terms("--max-epsilon=8").allowsOpenRuns()).isTrue();
   }
 

@@ -54,6 +54,7 @@ import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.Collections;
@@ -80,7 +81,8 @@ import org.slf4j.event.Level;
  * In a private run there is a step between: the ledger names the contributors, and every keeper
  * submits what unblinds their sum, like one more update. The round closes when all of these are
  * admitted, however long that takes. With privacy.patience, a quorum waits only that long: then the
- * run starts without the others, or drops the round.
+ * run starts without the others, or drops the round. Without noise it does neither, and the
+ * patience only keeps slow partners in the sums.
  *
  * An update is admitted when its signed submission agrees with the checks of all partitions that
  * have a shard of it. Both have the submission's digest, so several attempts of an agent are never
@@ -105,6 +107,9 @@ final class RunCoordinator {
    * record, which limits the number of agents.
    */
   private static final int BYTES_PER_AGENT = 256;
+
+  /** Beyond its patience, a quorum waits at most this multiple of the time that it has needed. */
+  private static final int MAX_SLOWNESS = 10;
 
   interface Ledger {
     /**
@@ -212,7 +217,9 @@ final class RunCoordinator {
       }
       case DEFINED, FINISHED -> {}
     }
-    continueWithQuorum(at);
+    if (!run.hasNoiselessQuorum() || state.phase() != Phase.ROUND_OPEN) {
+      continueWithQuorum(at);
+    }
   }
 
   /** Starts the run, or drops the round, once a quorum has waited long enough for the others. */
@@ -280,7 +287,8 @@ final class RunCoordinator {
     RunProgress progress = state.progress();
     boolean everybody =
         progress.getAdmitted() + progress.getRejected() == progress.getParticipants();
-    boolean ends = everybody || progress.getDue();
+    boolean waits = run.hasNoiselessQuorum() && awaitsSlowPartners(at);
+    boolean ends = everybody || (progress.getDue() && !waits);
     boolean enough =
         progress.getAdmitted() >= state.quorum()
             && (!ends || (run.isPrivate() ? hasPartnersWithOneStart(at) : hasUsualUpdates(at)));
@@ -299,6 +307,27 @@ final class RunCoordinator {
       }
       open(at);
     }
+  }
+
+  /**
+   * Whether a quorum still waits for the others. The deadline cannot know how long they train, so
+   * they get as long as the last round with all partners took. That time is capped, because it may
+   * include an outage.
+   */
+  private boolean awaitsSlowPartners(long at) {
+    RunProgress progress = state.progress();
+    if (progress.getAdmitted() < state.quorum()
+        || !state.hasPartners(contributors().stream().map(Contributor::getAgentId).toList())) {
+      progress.setPatienceEndsAt(null);
+      return false;
+    }
+    if (progress.getPatienceEndsAt() == null) {
+      long usual =
+          Math.min(progress.getFullRoundMillis(), MAX_SLOWNESS * (at - state.submissionsSince()));
+      progress.setPatienceEndsAt(
+          at + Math.max(usual, run.patience().orElse(Duration.ZERO).toMillis()));
+    }
+    return at < progress.getPatienceEndsAt();
   }
 
   /** Admitted updates, in the order of their agents. */

@@ -16,16 +16,22 @@ import io.coppice.protocol.ledger.Status;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.Outages;
 import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
+import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
+import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -46,7 +52,9 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.streams.processor.TaskId;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -152,6 +160,67 @@ class PatienceTest {
         .hasMessageContaining("Round 0 cannot be dropped.");
   }
 
+  @Test
+  void withoutNoiseTheFirstRoundNeedsEverybody() throws UnusableRecordException {
+    Coalition four = new Coalition(4).withoutNoise().begin();
+    four.away.add("p3");
+    four.until(() -> four.now > 60 * MINUTE);
+    assertThat(four.events(RoundOpened.class)).isEmpty();
+
+    four.coordinator.command(
+        new RunCommand(RUN, RunAction.RESUME, "", "", Instant.EPOCH, ""), four.now);
+    four.until(() -> four.now > 120 * MINUTE);
+    List<Contributor> three =
+        Stream.of("p0", "p1", "p2")
+            .map(name -> new Contributor(name + "-agent", 1L, DIGEST))
+            .toList();
+    var forged = new ContributorsNamed(0, CloseReason.ALL_REPORTED, three, Instant.EPOCH);
+    assertThatThrownBy(() -> four.state().apply(new LedgerEntry(RUN, forged)))
+        .hasMessageContaining("fewer partners than the run needs");
+
+    four.away.clear();
+    four.finish();
+    assertThat(four.events(RoundClosed.class).getFirst().getContributors()).hasSize(4);
+  }
+
+  @ParameterizedTest(name = "{0} minutes instead of 20")
+  @ValueSource(ints = {22, 100})
+  void theSlowestPartnerStaysInTheSums(int minutes) {
+    Coalition four = new Coalition(4).withoutNoise().begin();
+    four.training = agent -> (agent.startsWith("p3") ? minutes : 20) * MINUTE;
+    four.until(() -> four.state().round() == 5);
+
+    assertThat(four.events(RoundClosed.class))
+        .allMatch(closed -> closed.getContributors().size() == 4);
+  }
+
+  @Test
+  void anOutageWithoutNoiseCostsOneWaitAndNoRound() {
+    Coalition four = new Coalition(4).withoutNoise();
+    long undisturbed = four.begin().finish();
+
+    four.begin().until(() -> four.state().round() == 10);
+    four.away.add("p3");
+    four.until(() -> four.state().round() == 26);
+    four.away.clear();
+    four.finish();
+
+    assertThat(four.now).isEqualTo(undisturbed + MINUTE);
+    Outages outages = new Outages(four.run);
+    four.events(RoundClosed.class).forEach(outages::take);
+    assertThat(outages.summary())
+        .contains("Partners were missing from the sums: p3 in 17 of 50 (rounds 10 to 26).");
+  }
+
+  @Test
+  void aLongOutageInTheFirstRoundDoesNotCountAsSlowness() {
+    Coalition four = new Coalition(4).withoutNoise().begin();
+    four.training = agent -> agent.startsWith("p3") ? 600 * MINUTE : 0;
+    four.until(() -> four.state().round() == 1);
+
+    assertThat(four.until(() -> four.state().round() == 2)).isLessThan(10 * MINUTE);
+  }
+
   @ParameterizedTest(name = "outages of {0} minutes on average")
   @ValueSource(ints = {30, 480})
   @Tag("variants")
@@ -173,6 +242,9 @@ class PatienceTest {
     final List<LedgerEntry> ledger = new ArrayList<>();
     TrainingPlan run;
     long now;
+
+    /** How many milliseconds each agent trains. */
+    ToLongFunction<String> training = _ -> 0;
 
     private final Partners partners;
     private final Map<String, KeeperKeys> keys = new HashMap<>();
@@ -198,6 +270,15 @@ class PatienceTest {
       TrainingRun changed = run.definition();
       changed.getPrivacy().setPatienceMillis(null);
       changed.getPrivacy().setQuorum(partners.names().size());
+      run = TrainingPlan.of(changed, 0);
+      return this;
+    }
+
+    Coalition withoutNoise() {
+      TrainingRun changed = run.definition();
+      changed.getPrivacy().setEpsilon(null);
+      changed.getPrivacy().setKeepers(List.of("p0", "p1"));
+      changed.getPrivacy().setPatienceMillis(MINUTE);
       run = TrainingPlan.of(changed, 0);
       return this;
     }
@@ -273,6 +354,7 @@ class PatienceTest {
       List<String> asked = List.copyOf(state().participants().keySet());
       for (String id : asked) {
         if (!away.contains(id.replace("-agent", ""))
+            && now - state().submissionsSince() >= training.applyAsLong(id)
             && state().participants().get(id).getStatus() == Status.ASKED) {
           state().report(id, new Participant(Status.ADMITTED, DIGEST, 1L, DIGEST, 0.0));
         }
@@ -296,7 +378,7 @@ class PatienceTest {
       if (!state().agents().containsKey(agent) || state().agents().get(agent).getMissing()) {
         join(agent, name, null);
       }
-      if (!state().presentKeepers().contains(name)) {
+      if (run.keepers().contains(name) && !state().presentKeepers().contains(name)) {
         keys.computeIfAbsent(
             name, _ -> RunKeys.create().publish(run, name, partners.key(name).getPrivate()));
         join(name, name, keys.get(name));

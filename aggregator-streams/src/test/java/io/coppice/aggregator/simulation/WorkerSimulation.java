@@ -119,8 +119,8 @@ final class WorkerSimulation implements AutoCloseable {
         switch (Math.floorMod(seed, 3)) {
           case 0 -> Kind.values()[Math.floorMod(seed / 3, Kind.PRIVATE.ordinal())];
           case 1 ->
-              List.of(Kind.PRIVATE, Kind.PROBE, Kind.MAGNITUDE, Kind.PRIVATE)
-                  .get(Math.floorMod(seed / 3, 4));
+              List.of(Kind.PRIVATE, Kind.PROBE, Kind.MAGNITUDE, Kind.QUORUM, Kind.QUORUM)
+                  .get(Math.floorMod(seed / 3, 5));
           default -> Kind.NOISY;
         };
     workers = new Workers(kind, log, random, disk);
@@ -322,6 +322,7 @@ final class WorkerSimulation implements AutoCloseable {
         unblindings()
             .anyMatch(s -> s.getAgentId().equals(keeper.name) && s.getRound() == named.getRound());
     if (!hasAnswered
+        || run.leastPartners(named.getRound()) == Workers.AGENTS.size()
         || !named.getContributors().stream()
             .map(Contributor::getAgentId)
             .toList()
@@ -400,6 +401,11 @@ final class WorkerSimulation implements AutoCloseable {
             RejectReason.DUPLICATE,
             RejectReason.NOT_A_PARTICIPANT);
     assertThat(events(RoundClosed.class)).as("void sums").allMatch(round -> round.getVoided() == 0);
+    if (run.hasNoiselessQuorum()) {
+      assertThat(events(RoundClosed.class))
+          .as("contributors")
+          .allMatch(round -> round.getContributors().size() >= (round.getRound() == 0 ? 4 : 3));
+    }
     assertThat(workers.meters.find("coppice.records.ignored").counters())
         .extracting(Counter::getId)
         .as("invalid records")

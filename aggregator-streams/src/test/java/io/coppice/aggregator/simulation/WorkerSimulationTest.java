@@ -48,6 +48,10 @@ class WorkerSimulationTest {
         .anyMatch(event -> event.contains("unblinded before with other contributors"));
     assertThat(closed).anyMatch(round -> round.getReason() == CloseReason.DEADLINE);
     assertThat(closed).anyMatch(round -> round.getDropped() != null);
+    assertThat(closed)
+        .as("an outage without noise")
+        .anyMatch(
+            round -> round.getUnblindings().size() == 2 && round.getContributors().size() == 3);
   }
 
   private List<String> play(long seed) throws IOException {

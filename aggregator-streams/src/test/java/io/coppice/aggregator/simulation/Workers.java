@@ -41,6 +41,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -59,13 +60,17 @@ final class Workers {
   static final List<String> AGENTS = SimulatedRun.HONEST;
 
   private static final String PRUNING = "pruning";
+
+  /** Its name sorts last, so that it gets no agent. */
+  private static final String SERVER = "z-keeper";
+
   private static final int SAMPLES = 60;
   private static final Dataset.Shape SHAPE = new Dataset.Shape(1, 3, 3, 3);
 
   /** Secrets and stopwatches change PruneFL's masks, but must not change the number of records. */
   private static final int ONE_SHARD = 4096;
 
-  /** The kinds of runs. All but the last three are open. */
+  /** The kinds of runs. Those before {@link #PRIVATE} are open. */
   enum Kind {
     PLAIN,
     SAMPLED,
@@ -76,6 +81,8 @@ final class Workers {
     PRIVATE,
     MAGNITUDE,
     PROBE,
+    /** No noise, one spare partner, and a keeper without data. */
+    QUORUM,
     NOISY
   }
 
@@ -92,10 +99,13 @@ final class Workers {
   Workers(Kind kind, SimulatedLog log, Random random, Path disk) {
     this.log = log;
     this.disk = disk;
-    // Only a run with noise may do without a partner.
-    this.partners =
-        new Partners(
-            SimulatedRun::key, SimulatedRun.PARTNERS.subList(0, kind == Kind.NOISY ? 4 : 3));
+    List<String> members =
+        new ArrayList<>(
+            SimulatedRun.PARTNERS.subList(0, kind == Kind.NOISY || kind == Kind.QUORUM ? 4 : 3));
+    if (kind == Kind.QUORUM) {
+      members.add(SERVER);
+    }
+    this.partners = new Partners(SimulatedRun::key, members);
     this.run =
         TrainingPlans.require(
             TrainingPlan.of(TrainingPlan.withUpdateRules(definition(kind, random)), log.now));
@@ -140,6 +150,11 @@ final class Workers {
         run.getTraining().setMaxGradientNorm(2);
         run.getPruning().setTargetDensity(0.3);
         run.getPruning().setDecisions(MaskPolicy.of(run.build()).schedule(run.build()));
+      }
+      case QUORUM -> {
+        makePrivate(run).setRounds(10).getPruning().setPolicy("none");
+        run.getPrivacy().setKeepers(List.of(partners.names().getFirst(), SERVER));
+        run.getPrivacy().setPatienceMillis(DEADLINE / 10);
       }
       case NOISY -> {
         TrainingRun noisy = Partners.withNoise(makePrivate(run).build(), 3);

@@ -4,6 +4,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
 import io.coppice.host.Members;
 import io.coppice.host.Withdrawal;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.relay.Coalition;
@@ -30,6 +31,9 @@ final class InviteCommand extends Subcommand {
   @Option(names = "--dir", paramLabel = "DIR", defaultValue = Coalition.DEFAULT_DIRECTORY)
   private Path directory;
 
+  @Option(names = "--keeper")
+  private boolean asKeepers;
+
   @Option(names = "--print")
   private boolean print;
 
@@ -55,12 +59,23 @@ final class InviteCommand extends Subcommand {
       throw UserError.badInput("--print takes one partner, because each needs its own file.");
     }
     Coalition coalition = Coalition.in(directory);
+    if (asKeepers) {
+      names =
+          names.stream()
+              .map(name -> Role.KEEPER_ONLY.includes(name) ? name : name + Role.KEEPER_SUFFIX)
+              .toList();
+    }
     if (withdraw) {
       withdraw(coalition);
       return;
     }
     for (String name : names) {
       Optional<Partner> partner = coalition.partners().find(name);
+      if (!asKeepers && Role.KEEPER_ONLY.includes(name)) {
+        throw UserError.badInput(
+            "The name %s is for a keeper without data: add --keeper, or choose one that does not end with '%s'.",
+            name, Role.KEEPER_SUFFIX);
+      }
       if (!again && partner.flatMap(Partner::agent).isPresent()) {
         throw UserError.badInput(
             "Partner " + name + " has joined already; if it has lost its key, add --again.");
@@ -85,8 +100,10 @@ final class InviteCommand extends Subcommand {
       out.printf("%s  valid once, until %s%n", file(name), invitation.expires());
     }
     out.printf(
-        "%nGive each partner its file, and nobody else. The partner then runs:%n"
-            + "  coppice join %s --data PATIENTS.csv%n",
+        asKeepers
+            ? "%nGive each file to a member whose machine stays online, and do not use it yourself. That member runs:%n  coppice join %s%n"
+            : "%nGive each partner its file, and nobody else. The partner then runs:%n"
+                + "  coppice join %s --data PATIENTS.csv%n",
         file(names.getFirst()));
   }
 

@@ -65,6 +65,12 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--max-epsilon", paramLabel = "LIMIT")
   private String maxEpsilon;
 
+  @Option(names = "--keeper", negatable = true)
+  private Boolean runsKeeper;
+
+  @Option(names = "--quorum", paramLabel = "N|all")
+  private String quorum;
+
   @Option(names = "--share", paramLabel = "DIR")
   private Path shared;
 
@@ -182,6 +188,10 @@ final class JoinCommand extends Subcommand {
     Optional.ofNullable(proxy).ifPresent(partner::proxy);
     Optional.ofNullable(noise).map(Noise.required::equals).ifPresent(partner::requireNoise);
     Optional.ofNullable(trustsOperator).ifPresent(partner::trustOperator);
+    Optional.ofNullable(runsKeeper).ifPresent(partner::keeper);
+    if (quorum != null) {
+      UserError.reading("--quorum", () -> partner.quorum(quorum));
+    }
     if (maxEpsilon != null) {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }

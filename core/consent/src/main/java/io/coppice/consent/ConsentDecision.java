@@ -36,6 +36,8 @@ public sealed interface ConsentDecision {
   enum Subject {
     PARTNERS,
     KEEPERS,
+    /** Sums without noise that may lack partners: see {@link QuorumConsent}. */
+    QUORUM,
     PREPROCESSING,
     /** Weights, network and scaling of a run with differential privacy. */
     NETWORK,

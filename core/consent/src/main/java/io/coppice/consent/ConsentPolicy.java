@@ -296,7 +296,8 @@ public final class ConsentPolicy {
         home.noise(),
         home.limit().map(PrivacyBudget.Limit::epsilon).orElse((double) NoiseTerms.DEFAULT_LIMIT),
         store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
-        isPerPerson);
+        isPerPerson,
+        home.runsKeeper());
   }
 
   /** Whether the owner has agreed to a run's partners, keepers, preprocessing and epsilon. */
@@ -314,6 +315,34 @@ public final class ConsentPolicy {
   /** Stores the owner's decision about a set of partners, or the fact that they have left. */
   public void remember(PartnerSets.Word word, Set<Partner> partners) {
     change(state -> state.with(state.sets().with(word, partners)));
+  }
+
+  /** Stores the answer about a run's quorum, for all runs with the same members. */
+  public void rememberQuorum(TrainingPlan run, boolean agrees) {
+    changeQuorums(
+        quorums -> quorums.with(run.members(), run.definition().getPrivacy().getQuorum(), agrees));
+  }
+
+  /**
+   * Accepts quorums from {@code least} on for the members that the owner has agreed to last, and
+   * takes back each yes to a lower one.
+   *
+   * @param least a number of partners, or {@link QuorumConsent#ALL}
+   */
+  public void limitQuorum(int least) {
+    List<Set<Partner>> agreed = state().sets().agreed();
+    if (!agreed.isEmpty()) {
+      changeQuorums(quorums -> quorums.from(least, agreed.getLast()));
+    }
+  }
+
+  private void changeQuorums(UnaryOperator<QuorumConsent> change) {
+    PartnerHome home = home().orElseThrow();
+    store.exclusively(
+        () -> {
+          home.writeJson(PartnerHome.QUORUMS, change.apply(home.quorums()));
+          return null;
+        });
   }
 
   /** Stores the answer about a run's preprocessing. */
@@ -417,7 +446,7 @@ public final class ConsentPolicy {
       if (budget.hasSpent(earlier) || state.runs().allows(earlier)) {
         return RunFacts.Ancestry.AGREED;
       }
-      if (!earlier.partners().stream().allMatch(state::knows)
+      if (!earlier.members().stream().allMatch(state::knows)
           || state.sets().hasOnlyRetiredKeepers(earlier)) {
         return RunFacts.Ancestry.UNVERIFIED;
       }
@@ -451,7 +480,7 @@ public final class ConsentPolicy {
       // Trust the histograms only if they had the same partners and this owner's keeper. Otherwise
       // the operator could have forged them.
       if (earlier.precedes(run.id())
-          && earlier.partners().equals(run.partners())
+          && earlier.members().equals(run.members())
           && !state.terms().reliesOnOthers(earlier)
           && state.preprocessing().mayFollow(run, earlier)
           && (!earlier.preparesNoiselessTraining() || store.budget().hasSpent(earlier))

@@ -10,6 +10,7 @@ import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.planner.Recipe;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.TrainingPlan;
@@ -82,10 +83,12 @@ public final class ConsentRules {
       case RunFacts.Update(int round, var keepers) ->
           withdrawal()
               .or(this::unkept)
+              .or(this::quorum)
               .or(() -> roundKeepers(round, keepers))
               .or(() -> spend(round, keepers));
       case RunFacts.Resume(boolean hasSeenEnd) -> memory().or(() -> rollback(hasSeenEnd));
-      case RunFacts.Sum(var partners) -> memory().or(() -> sum(partners));
+      case RunFacts.Keep _ -> ownKeeper();
+      case RunFacts.Sum _ -> memory().or(this::sum);
     };
   }
 
@@ -116,7 +119,11 @@ public final class ConsentRules {
 
   private Optional<ConsentDecision> coalition() {
     if (run.isPrivate()) {
-      return demandedKeepers().or(this::memory).or(this::partners).or(this::keepers);
+      return demandedKeepers()
+          .or(this::memory)
+          .or(this::partners)
+          .or(this::keepers)
+          .or(this::quorum);
     }
     return refuseIf(
         !terms.allowsOpenRuns(),
@@ -147,7 +154,7 @@ public final class ConsentRules {
    */
   private Optional<ConsentDecision> memory() {
     boolean isLost = state.lostRuns().contains(run.id());
-    Set<Partner> retired = sets.retired(run.partners());
+    Set<Partner> retired = sets.retired(run.members());
     if (retired.isEmpty()) {
       return rollback(isLost);
     }
@@ -158,7 +165,7 @@ public final class ConsentRules {
                 .formatted(run.id(), PartnerSets.names(retired)));
     return isLost || sets.hasReplaced(retired)
         ? Optional.of(new Refuse(state, why))
-        : ask(why, Subject.PARTNERS, run.partners());
+        : ask(why, Subject.PARTNERS, run.members());
   }
 
   private Optional<ConsentDecision> rollback(boolean isFound) {
@@ -175,8 +182,11 @@ public final class ConsentRules {
    * owner has verified every partner's key.
    */
   private Optional<ConsentDecision> partners() {
-    Set<Partner> all = run.partners();
-    boolean isCovered = run.hasDifferentialPrivacy() && all.stream().allMatch(state::knows);
+    Set<Partner> all = run.members();
+    boolean isCovered =
+        run.hasDifferentialPrivacy()
+            && all.stream().allMatch(state::knows)
+            && !sets.hasDeclined(run.partners());
     Optional<Boolean> answer =
         switch (terms.peers()) {
           case Terms.Anybody _ -> Optional.of(true);
@@ -187,15 +197,49 @@ public final class ConsentRules {
     return agreement(Subject.PARTNERS, all, answer);
   }
 
-  private Optional<ConsentDecision> sum(Set<Partner> partners) {
-    if (run.hasDifferentialPrivacy()) {
+  private Optional<ConsentDecision> sum() {
+    return run.hasDifferentialPrivacy() ? Optional.empty() : partners().or(this::quorum);
+  }
+
+  /**
+   * Checks that the owner accepts sums without noise that lack partners. Trust in the operator does
+   * not cover that, because every reader of the log can compare them.
+   */
+  private Optional<ConsentDecision> quorum() {
+    if (!run.hasNoiselessQuorum()) {
       return Optional.empty();
     }
+    int quorum = run.definition().getPrivacy().getQuorum();
     Optional<Boolean> answer =
-        terms.peers() instanceof Terms.Listed listed
-            ? Optional.of(partners.size() >= listed.quorum())
-            : sets.toRun(partners);
-    return agreement(Subject.PARTNERS, partners, answer);
+        switch (terms.peers()) {
+          case Terms.Anybody anybody -> Optional.of(quorum >= anybody.quorum());
+          case Terms.Listed listed -> Optional.of(quorum >= listed.quorum());
+          // A keeper without data has no update to lose. It waits for all partners in round 0.
+          case Terms.Asked owner when Role.KEEPER_ONLY.includes(owner.partner()) ->
+              Optional.of(true);
+          case Terms.Asked owner -> owner.quorums().to(run.members(), quorum);
+        };
+    if (answer.orElse(false)) {
+      return Optional.empty();
+    }
+    String sentence =
+        "You stay out of run %s: it may continue with %d of its %d partners, so others may learn your update. To accept that, pass %s."
+            .formatted(
+                run.id(),
+                quorum,
+                run.partners().size(),
+                Shell.option("--quorum " + quorum, "quorum=" + quorum));
+    AbsenceReason reason = answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED;
+    return ask(new Objection(reason, sentence), Subject.QUORUM, Set.of());
+  }
+
+  private Optional<ConsentDecision> ownKeeper() {
+    return refuseIf(
+        terms.peers() instanceof Terms.Asked owner && !owner.runsKeeper(),
+        AbsenceReason.NO_KEEPER,
+        "Run %s waits for your keeper, but you run none. Ask the operator for a new run, or pass %s.",
+        run.id(),
+        Shell.option("--keeper", "keeper=True"));
   }
 
   private Optional<ConsentDecision> keepers() {
@@ -203,14 +247,7 @@ public final class ConsentRules {
       return Optional.empty();
     }
     Set<Partner> keepers = PartnerSets.keepers(run);
-    // Without its own keeper, this partner cannot block a sum over fewer partners than it agreed
-    // to.
-    return refuseIf(
-            !run.hasDifferentialPrivacy() && !run.needsAllPartners(),
-            AbsenceReason.CONSENT,
-            "You stay out of run %s: its sums may lack a partner, and it has neither noise nor your keeper.",
-            run.id())
-        .or(() -> agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers)));
+    return agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers));
   }
 
   /**
@@ -231,7 +268,7 @@ public final class ConsentRules {
     }
     List<String> trusted =
         switch (terms.peers()) {
-          case Terms.Asked(String partner) -> List.of(partner);
+          case Terms.Asked owner -> List.of(owner.partner());
           case Terms.Listed listed -> listed.keepers();
           case Terms.Anybody _ -> List.of();
         };
@@ -299,8 +336,7 @@ public final class ConsentRules {
       return false;
     }
     // This owner may trust the operator's weights, but those who rely on its keeper may not.
-    boolean checksForOthers =
-        run.keepers().size() < run.partners().size() && !terms.reliesOnOthers(run);
+    boolean checksForOthers = !run.allPartnersKeep() && !terms.reliesOnOthers(run);
     return terms.weights() == Terms.Weights.VERIFIED || checksForOthers;
   }
 
@@ -318,7 +354,7 @@ public final class ConsentRules {
       return decline(subject + ", whose keepers all have replaced or withdrawn keys.");
     }
     List<Partner> strangers =
-        start.earlier().get().partners().stream().filter(partner -> !state.knows(partner)).toList();
+        start.earlier().get().members().stream().filter(partner -> !state.knows(partner)).toList();
     return strangers.isEmpty()
         ? start.linkFault().flatMap(this::decline)
         : decline(

@@ -105,6 +105,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   private static final String MAX_EPSILON = "max-epsilon";
 
+  /** The file that says whether the owner runs a keeper in new runs. Without it, the owner does. */
+  public static final String KEEPER = "runs-keeper.json";
+
+  /** The file with the {@link QuorumConsent}. */
+  static final String QUORUMS = "quorums.json";
+
   private static final String THREADS = "threads";
 
   private static final String HEAD =
@@ -350,10 +356,24 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return answer(ANY_NETWORK).orElse(false);
   }
 
+  /** Whether the owner is willing to run a keeper in new runs. */
+  public boolean runsKeeper() {
+    return answer(KEEPER).orElse(true);
+  }
+
+  QuorumConsent quorums() {
+    return read(QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
+  }
+
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
     boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
-    return new Terms(new Terms.Asked(partner), allowsOpenRuns, weights, trustsRecipes, limit());
+    return new Terms(
+        new Terms.Asked(partner, runsKeeper(), quorums()),
+        allowsOpenRuns,
+        weights,
+        trustsRecipes,
+        limit());
   }
 
   /**

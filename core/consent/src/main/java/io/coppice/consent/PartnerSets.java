@@ -1,5 +1,6 @@
 package io.coppice.consent;
 
+import io.coppice.protocol.Role;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Partner;
@@ -197,7 +198,7 @@ public record PartnerSets(List<Answer> answers) {
    */
   static boolean isDirect(Partner partner, TrainingPlan run) {
     return run.definition().getTrustedKeys() != null
-        && run.partners().contains(partner)
+        && run.members().contains(partner)
         && run.definition().getTrustedKeys().stream()
             .anyMatch(
                 agent ->
@@ -220,6 +221,16 @@ public record PartnerSets(List<Answer> answers) {
         .map(answer -> answer.word == Word.RELY);
   }
 
+  /** Whether the last answer about these partners was no, with whichever keepers without data. */
+  boolean hasDeclined(Set<Partner> partners) {
+    return answers.reversed().stream()
+        .filter(answer -> answer.word == Word.YES || answer.word == Word.NO)
+        .filter(answer -> Role.PARTNER.among(answer.partners).equals(partners))
+        .findFirst()
+        .filter(answer -> answer.word == Word.NO)
+        .isPresent();
+  }
+
   public Optional<Boolean> toRun(Set<Partner> partners) {
     return answers.reversed().stream()
         .filter(answer -> answer.partners.equals(partners))
@@ -238,19 +249,14 @@ public record PartnerSets(List<Answer> answers) {
     return run.hasLayers()
         && run.isPrivate()
         && run.partnerKey(partner).isPresent()
-        && run.partners().stream().allMatch(this::knows)
+        && run.members().stream().allMatch(this::knows)
         && (run.keepers().contains(partner) || toKeepers(keepers(run)).orElse(false));
   }
 
   /** The keepers of a run, with their keys. */
   public static Set<Partner> keepers(RunDefinition run) {
-    return named(run, run.keepers());
-  }
-
-  /** The partners of a run that have these names, with their keys. */
-  public static Set<Partner> named(RunDefinition run, Collection<String> names) {
-    return run.partners().stream()
-        .filter(partner -> names.contains(partner.getName()))
+    return run.members().stream()
+        .filter(partner -> run.keepers().contains(partner.getName()))
         .collect(Collectors.toSet());
   }
 

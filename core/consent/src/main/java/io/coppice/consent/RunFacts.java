@@ -3,7 +3,6 @@ package io.coppice.consent;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.KeeperKeys;
-import io.coppice.schemas.Partner;
 import java.time.LocalDate;
 import java.util.List;
 import java.util.Map;
@@ -94,6 +93,9 @@ public sealed interface RunFacts {
    */
   record Resume(boolean hasSeenEnd) implements RunFacts {}
 
-  /** A keeper helps to reveal the securely aggregated sum of these partners' updates. */
-  record Sum(Set<Partner> partners) implements RunFacts {}
+  /** A keeper is about to join a run for the first time. */
+  record Keep() implements RunFacts {}
+
+  /** A keeper helps to reveal a sum. It checks itself that the sum has the run's quorum. */
+  record Sum() implements RunFacts {}
 }

@@ -1,5 +1,7 @@
 package io.coppice.consent;
 
+import io.coppice.protocol.Role;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.Partner;
@@ -38,13 +40,22 @@ public record Terms(
 
   /** Accepts every run. For demos, in which one user plays all partners. */
   public static final Terms TRIAL =
-      new Terms(new Anybody(), true, Weights.ANY, true, Optional.of(PrivacyBudget.Limit.NONE));
+      new Terms(
+          new Anybody(DefinitionRules.MIN_PARTNERS),
+          true,
+          Weights.ANY,
+          true,
+          Optional.of(PrivacyBudget.Limit.NONE));
 
   /** How the other organisations ("partners") in a run are approved. */
   public sealed interface Peers {}
 
-  /** The owner of this partner is asked about each new set of partners, and about preprocessing. */
-  public record Asked(String partner) implements Peers {}
+  /**
+   * The owner of this partner is asked about each new set of partners, and about preprocessing.
+   *
+   * @param runsKeeper false if the owner declines to run a keeper in new runs
+   */
+  public record Asked(String partner, boolean runsKeeper, QuorumConsent quorums) implements Peers {}
 
   /**
    * A fixed list of allowed partners, for an unattended service.
@@ -67,8 +78,12 @@ public record Terms(
     }
   }
 
-  /** The operator chooses the partners. */
-  public record Anybody() implements Peers {}
+  /**
+   * The operator chooses the partners.
+   *
+   * @param quorum as in {@link Listed}
+   */
+  public record Anybody(int quorum) implements Peers {}
 
   /**
    * Which weights a run without differential privacy may start from. Crafted ones can expose
@@ -117,7 +132,8 @@ public record Terms(
    */
   boolean reliesOnOthers(TrainingPlan run) {
     return run.isPrivate()
-        && peers instanceof Asked(String partner)
-        && !run.keepers().contains(partner);
+        && peers instanceof Asked owner
+        && Role.PARTNER.includes(owner.partner)
+        && !run.keepers().contains(owner.partner);
   }
 }

@@ -75,6 +75,7 @@ class ConsentSimulationTest {
             "KEYS",
             "exact sum",
             "new cohort",
+            "partial sum",
             "people wait",
             "BUDGET",
             "DECLINED",
@@ -104,7 +105,7 @@ class ConsentSimulationTest {
     private ConsentState state =
         ConsentState.of(
             new Terms(
-                new Terms.Asked("a"),
+                new Terms.Asked("a", true, QuorumConsent.NONE),
                 false,
                 Terms.Weights.VERIFIED,
                 false,
@@ -115,6 +116,7 @@ class ConsentSimulationTest {
 
     // The books
     private final Set<Set<Partner>> agreed = new HashSet<>();
+    private final Map<Set<Partner>, Integer> leastQuorums = new HashMap<>();
     private final Set<String> approved = new HashSet<>();
     private final Set<Partner> compared = new HashSet<>();
     private final Set<Partner> replaced = new HashSet<>();
@@ -146,6 +148,7 @@ class ConsentSimulationTest {
         case 7, 8 -> agree(invited());
         case 9, 10, 11, 12 -> define();
         case 13 -> state = state.withdrawn(random.nextInt(4) == 0);
+        case 14 -> limitQuorum(any(List.of(3, 4, QuorumConsent.ALL)));
         default -> {
           if (!disk.runs.isEmpty()) {
             train(any(disk.runs.values()));
@@ -200,20 +203,38 @@ class ConsentSimulationTest {
                 Terms.Weights.VERIFIED,
                 true,
                 state.terms().limit());
-        state =
-            new ConsentState(
-                listed,
-                state.sets().withList(partners),
-                state.lostRuns(),
-                state.preprocessing(),
-                state.runs(),
-                state.budget(),
-                state.isWithdrawn());
+        setTerms(listed);
+        state = state.with(state.sets().withList(partners));
         noteDepartures(partners);
         restart();
       }
       agreed.add(partners);
       withdrawn.removeAll(partners);
+    }
+
+    private void limitQuorum(int least) {
+      leastQuorums.replaceAll((_, before) -> Math.max(before, least));
+      if (state.terms().peers() instanceof Terms.Asked owner) {
+        QuorumConsent answers = reread(owner.quorums().from(least, invited()), QuorumConsent.class);
+        setTerms(state.terms().with(new Terms.Asked("a", true, answers)));
+        leastQuorums.put(invited(), least);
+      } else if (state.terms().peers() instanceof Terms.Listed listed) {
+        setTerms(state.terms().with(new Terms.Listed(listed.partners(), least, List.of())));
+        leastQuorums.put(listed.partners(), least);
+        restart();
+      }
+    }
+
+    private void setTerms(Terms terms) {
+      state =
+          new ConsentState(
+              terms,
+              state.sets(),
+              state.lostRuns(),
+              state.preprocessing(),
+              state.runs(),
+              state.budget(),
+              state.isWithdrawn());
     }
 
     private void restore(Disk backup) {
@@ -257,15 +278,14 @@ class ConsentSimulationTest {
       if (random.nextBoolean()) {
         Partners.withNoise(run, any(List.of(2, 5)));
         run.getPrivacy().setPatienceMillis(random.nextInt(4) > 0 ? 1L : null);
+      } else if (random.nextBoolean()) {
+        run.getPrivacy().setQuorum(partners.size());
       }
       disk.runs.put(run.getRunId(), new Run(TrainingPlan.of(run, 0), random.nextInt(), 0));
       joined.remove(run.getRunId());
     }
 
-    /**
-     * The operator may open more rounds than it has announced, leave out a partner, and pretend
-     * outages.
-     */
+    /** The operator may open more rounds than it has announced, and pretend outages. */
     private void train(Run logged) {
       TrainingPlan run = logged.definition;
       KeeperKeys key =
@@ -280,6 +300,12 @@ class ConsentSimulationTest {
         return;
       }
       assertThat(state.isWithdrawn()).as("an update without consent").isFalse();
+      if (run.hasNoiselessQuorum()) {
+        assertThat(run.leastPartners(1))
+            .as("the quorum")
+            .isGreaterThanOrEqualTo(leastQuorums.getOrDefault(run.partners(), QuorumConsent.ALL));
+        reached.add("partial sum");
+      }
       if (run.hasDifferentialPrivacy()) {
         double epsilon = run.definition().getPrivacy().getEpsilon();
         noisyUpdates.put(
@@ -294,12 +320,8 @@ class ConsentSimulationTest {
           return;
         }
       }
-      Set<Partner> contributors = new HashSet<>(run.partners());
-      if (random.nextInt(5) == 0) {
-        contributors.remove(disk.invited.get(any(OTHERS)));
-      }
-      if (allows(run, new RunFacts.Sum(contributors))) {
-        checkSum(run, contributors);
+      if (allows(run, new RunFacts.Sum())) {
+        checkSum(run);
         disk.runs.put(run.id(), new Run(run, logged.keeperKeys, logged.round + 1));
         seenRounds.put(run.id(), logged.round + 1);
       }
@@ -366,6 +388,8 @@ class ConsentSimulationTest {
           if (agrees) {
             approved.add(run.digest());
           }
+        } else if (ask.subject() == ConsentDecision.Subject.QUORUM) {
+          reached.add("question about the quorum");
         } else if (random.nextBoolean()) {
           agree(ask.partners());
         } else {
@@ -376,7 +400,7 @@ class ConsentSimulationTest {
       return decision instanceof ConsentDecision.Join;
     }
 
-    private void checkSum(TrainingPlan run, Set<Partner> contributors) {
+    private void checkSum(TrainingPlan run) {
       assertThat(run.partners())
           .isSubsetOf(compared)
           .noneMatch(replaced::contains)
@@ -384,7 +408,7 @@ class ConsentSimulationTest {
       assertThat(lost).doesNotContain(run.id());
       reached.add(run.hasDifferentialPrivacy() ? "noisy sum" : "exact sum");
       if (!run.hasDifferentialPrivacy()) {
-        assertThat(agreed).contains(contributors);
+        assertThat(agreed).contains(run.partners());
         assertThat(!canAsk || approved.contains(run.digest())).as("an unusual recipe").isTrue();
         BitSet cohort = joined.get(run.id());
         for (BitSet earlier : summed) {

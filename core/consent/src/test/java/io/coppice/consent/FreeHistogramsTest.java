@@ -153,7 +153,7 @@ class FreeHistogramsTest {
   void anAgentWithOptionsRepeatsOnlyNamedRuns() {
     Terms terms =
         new Terms(
-            new Terms.Anybody(),
+            new Terms.Anybody(3),
             true,
             Terms.Weights.ANY,
             true,

@@ -2,6 +2,7 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.protocol.Role;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EarlierRound;
@@ -37,11 +38,12 @@ class OtherPartnersTest {
 
   private final Map<String, Partner> byName = new HashMap<>();
 
+  private PartnerHome home;
   private ConsentPolicy owner;
 
   @BeforeEach
   void answer(@TempDir Path directory) {
-    PartnerHome home = new PartnerHome("a", directory);
+    home = new PartnerHome("a", directory);
     home.rememberLimit("8");
     owner = new ConsentPolicy(home);
     owner.remember(PartnerSets.Word.YES, set("a b c d"));
@@ -68,6 +70,7 @@ class OtherPartnersTest {
     run.getTraining().setLearningRateDecay(1);
     run.getPrivacy()
         .setPartners(set(names).stream().sorted(Comparator.comparing(Partner::getName)).toList());
+    run.getPrivacy().setQuorum(Role.PARTNER.among(set(names)).size());
     return TrainingPlan.of(hasDifferentialPrivacy ? Partners.withNoise(run, 8) : run, 0);
   }
 
@@ -103,8 +106,8 @@ class OtherPartnersTest {
   @CsvSource({
     "b c, a b c d, 4, yes, yes",
     "b c d, a b c d, 4, yes, yes",
-    "a d, a b c d, 3, yes, yes",
-    "b c, a b c d, 3, CONSENT, yes",
+    "a d, a b c d, 3, UNANSWERED, yes",
+    "b c, a b c d, 3, UNANSWERED, yes",
     "b c, a b c, 3, UNANSWERED, yes",
     "b d, a b c d, 4, UNANSWERED, UNANSWERED",
     "c d, a b c d, 4, DECLINED, DECLINED"
@@ -151,9 +154,7 @@ class OtherPartnersTest {
     for (boolean hasDifferentialPrivacy : List.of(false, true)) {
       assertThat(outcome(owner.decideStart(null, run(names, hasDifferentialPrivacy))))
           .isEqualTo(expected);
-      assertThat(
-              outcome(
-                  owner.decide(run(names, hasDifferentialPrivacy), new RunFacts.Sum(set(names)))))
+      assertThat(outcome(owner.decide(run(names, hasDifferentialPrivacy), new RunFacts.Sum())))
           .isEqualTo(expected);
     }
   }
@@ -169,24 +170,86 @@ class OtherPartnersTest {
     assertThat(set("c")).allMatch(owner::knows);
   }
 
-  /** The fourth is late, excluded, or has no agent in the definition. */
-  @Test
-  void soDoesASumWithoutOneOfThem() {
-    assertThat(outcome(owner.decide(run("a b c d", false), new RunFacts.Sum(set("a b c")))))
-        .isEqualTo("UNANSWERED");
-    assertThat(outcome(owner.decide(run("a b c d", true), new RunFacts.Sum(set("a b c")))))
-        .isEqualTo("yes");
+  /** The outcome of each step of a run without noise, if all steps have the same. */
+  private String withQuorum(int quorum, String names) {
+    TrainingPlan run = keptBy("a b", names, quorum, false);
+    return Stream.of(
+            new RunFacts.Review(),
+            RunFacts.Start.UNCHECKED,
+            new RunFacts.Update(1, Map.of()),
+            new RunFacts.Sum())
+        .map(step -> outcome(owner.decide(run, step)))
+        .distinct()
+        .collect(Collectors.joining(" "));
   }
 
   @Test
-  void aKeeperWithoutATerminalNeedsItsOwnersQuorum() throws InterruptedException {
+  void aQuorumNeedsItsOwnYesForExactlyTheseMembers() {
+    home.rememberTrust(true);
+    owner.remember(PartnerSets.Word.YES, set("a b c d e"));
+    assertThat(withQuorum(4, "a b c d e")).isEqualTo("UNANSWERED");
+
+    owner.rememberQuorum(keptBy("a b", "a b c d e", 4, false), true);
+    assertThat(withQuorum(3, "a b c d e")).isEqualTo("UNANSWERED");
+    owner.rememberQuorum(keptBy("a b", "a b c d e", 3, false), false);
+    assertThat(withQuorum(3, "a b c d e")).isEqualTo("DECLINED");
+    assertThat(withQuorum(4, "a b c d e")).isEqualTo("yes");
+
+    owner.remember(PartnerSets.Word.YES, set("a b c d f"));
+    assertThat(withQuorum(4, "a b c d f")).isEqualTo("UNANSWERED");
+  }
+
+  @Test
+  void takingBackCoversEarlierSetsOfPartners() {
+    owner.limitQuorum(3);
+    owner.remember(PartnerSets.Word.YES, set("a b c d e"));
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("yes");
+
+    owner.limitQuorum(4);
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
+    assertThat(withQuorum(4, "a b c d e")).isEqualTo("yes");
+
+    owner.limitQuorum(QuorumConsent.ALL);
+    assertThat(withQuorum(4, "a b c d e")).isEqualTo("DECLINED");
+    assertThat(withQuorum(5, "a b c d e")).isEqualTo("yes");
+  }
+
+  @Test
+  void aKeeperWithoutDataIsNeitherInventedNorPassedOffAsAPartner() throws InterruptedException {
+    owner.remember(PartnerSets.Word.YES, set("a b c x-keeper"));
+    byName.put("x", new Partner("x", byName.get("x-keeper").getPublicKey()));
+
+    assertRuns("a b c x-keeper", "yes");
+    for (boolean hasNoise : List.of(false, true)) {
+      for (String names : List.of("a b x", "a b c x", "a b c y-keeper", "a b d x-keeper")) {
+        assertThat(outcome(owner.decideStart(null, run(names, hasNoise))))
+            .as(names)
+            .isEqualTo("UNANSWERED");
+      }
+    }
+  }
+
+  @Test
+  void anOwnerWhoDeclinesItsKeeperStillKeepsTheRunsThatItHasJoined() {
+    home.remember(PartnerHome.KEEPER, false);
+
+    assertThat(outcome(owner.decide(run("a b c d", false), new RunFacts.Keep())))
+        .isEqualTo("NO_KEEPER");
+    assertThat(withQuorum(4, "a b c d")).isEqualTo("yes");
+  }
+
+  @Test
+  void aServiceWithoutATerminalNeedsItsOwnersQuorum() throws InterruptedException {
     IntFunction<ConsentPolicy> keeper =
         quorum ->
             ConsentPolicy.of(Terms.TRIAL.with(new Terms.Listed(set("a b c d"), quorum, List.of())));
-    RunFacts sum = new RunFacts.Sum(set("a b c"));
 
-    assertThat(outcome(keeper.apply(4).decide(run("a b c d", false), sum))).isEqualTo("DECLINED");
-    assertThat(outcome(keeper.apply(3).decide(run("a b c d", false), sum))).isEqualTo("yes");
+    owner = ConsentPolicy.of(Terms.TRIAL.with(new Terms.Anybody(QuorumConsent.ALL)));
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
+    owner = keeper.apply(QuorumConsent.ALL);
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
+    owner = keeper.apply(3);
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("yes");
     assertThat(outcome(keeper.apply(3).decideStart(null, run("a b c", false))))
         .isEqualTo("DECLINED");
   }

@@ -35,7 +35,7 @@ class PrivacyBudgetTest {
       this(
           ConsentPolicy.of(
               new Terms(
-                  new Terms.Anybody(),
+                  new Terms.Anybody(3),
                   true,
                   Terms.Weights.ANY,
                   true,

@@ -1,6 +1,7 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.AGENTS;
+import static io.coppice.run.settings.Settings.AGENT_QUORUM;
 import static io.coppice.run.settings.Settings.DEADLINE;
 import static io.coppice.run.settings.Settings.KEEPERS;
 import static io.coppice.run.settings.Settings.PARTNERS;
@@ -10,12 +11,13 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.RoundTraffic;
 import io.coppice.run.TrainingPlan;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Chooses the settings that depend on the participating organisations ("partners"): members,
@@ -50,11 +52,11 @@ final class CoalitionDefaults {
       return;
     }
     String missing = String.join(", ", members.missing());
-    if (members.partners().size() < DefinitionRules.MIN_PARTNERS) {
+    if (members.withData() < DefinitionRules.MIN_PARTNERS) {
       throw UserError.notYet(
           "A private run needs %d partners, and %d have joined: %s.",
           DefinitionRules.MIN_PARTNERS,
-          members.partners().size(),
+          members.withData(),
           missing.isEmpty() ? "invite more" : "wait for " + missing);
     }
     if (!missing.isEmpty()) {
@@ -69,24 +71,31 @@ final class CoalitionDefaults {
     if (!draft.isDecided(AGENTS)) {
       draft.choose(AGENTS, members.agents().size(), "one for each partner");
     }
-    if (!keepers(draft).containsAll(members.names())) {
-      chooseKeepers(draft, members.partners().size());
+    checkKeepers(keepers(draft), members);
+    if (!keepers(draft).containsAll(members.names())
+        || members.withData() < members.names().size()) {
+      chooseKeepers(draft, members.withData());
+    }
+  }
+
+  private static void checkKeepers(List<String> keepers, Facts.Members members) {
+    List<String> willing = members.willingKeepers();
+    if (willing.size() < DefinitionRules.MIN_KEEPERS) {
+      throw UserError.notYet(
+          "A private run needs %d keepers, but the coalition has %d. Invite a machine that stays online with 'coppice invite --keeper NAME', or ask a partner to run 'coppice join --keeper'.",
+          DefinitionRules.MIN_KEEPERS, willing.size());
+    }
+    for (String keeper : keepers) {
+      if (members.names().contains(keeper) && !willing.contains(keeper)) {
+        throw UserError.badInput(
+            "%s names %s, who runs no keeper; choose among %s.",
+            KEEPERS, keeper, String.join(", ", willing));
+      }
     }
   }
 
   private static void chooseKeepers(RunDraft draft, int all) {
-    boolean hasNoise = draft.hasDifferentialPrivacy();
     draft.choose(KEEPERS, keepers(draft), "each round waits for every keeper");
-    draft.choose(
-        PARTNER_QUORUM,
-        hasNoise ? Math.max(DefinitionRules.MIN_PARTNERS, Math.ceilDiv(all, 2)) : all,
-        hasNoise ? "half of the partners" : "all partners, because there is no noise");
-    int quorum = draft.get(PARTNER_QUORUM).orElseThrow();
-    if (!hasNoise && quorum != all) {
-      throw UserError.badInput(
-          "%s is %s; without privacy.epsilon it must be %d, because not all partners have a keeper.",
-          PARTNER_QUORUM, quorum, all);
-    }
     draft.tell(
         Diagnostic.info(
             "The keepers are %s; the other owners agree once to rely on them.",
@@ -95,11 +104,63 @@ final class CoalitionDefaults {
         Diagnostic.info(
             "Each round waits for all keepers: choose partners that stay online, with %s.",
             KEEPERS));
+    if (draft.hasDifferentialPrivacy()) {
+      draft.choose(
+          PARTNER_QUORUM,
+          Math.max(DefinitionRules.MIN_PARTNERS, Math.ceilDiv(all, 2)),
+          "half of the partners");
+      draft.tell(
+          Diagnostic.info(
+              "A round needs %s of %d partners.", draft.get(PARTNER_QUORUM).orElseThrow(), all));
+    }
+  }
+
+  /** Completes a quorum without noise, which only the operator or an earlier run can ask for. */
+  static void chooseQuorum(RunDraft draft) {
+    if (!draft.isPrivate() || draft.hasDifferentialPrivacy()) {
+      return;
+    }
+    int all = Role.PARTNER.among(draft.get(PARTNERS).orElse(List.of())).size();
+    draft
+        .facts()
+        .previous()
+        .map(Facts.Previous::latest)
+        .filter(TrainingPlan::hasNoiselessQuorum)
+        .map(earlier -> earlier.definition().getPrivacy().getQuorum())
+        .filter(earlier -> earlier < all)
+        .ifPresent(earlier -> draft.choose(PARTNER_QUORUM, earlier, "as in the earlier run"));
+    int quorum = draft.get(PARTNER_QUORUM).orElse(all);
+    if (quorum >= all) {
+      return;
+    }
+    if (draft.solves()) {
+      draft.reset(PARTNER_QUORUM);
+      draft.tell(
+          Diagnostic.warning(
+              "quorum-unused",
+              "This model waits for all partners despite the quorum, because its exact sums would show what an absent one adds."));
+    } else {
+      draft.choose(AGENT_QUORUM, quorum, "the quorum of partners decides");
+    }
+  }
+
+  /** Tells the operator what a quorum without noise needs. */
+  static void explainQuorum(RunDraft draft, TrainingPlan run) {
+    if (!run.hasNoiselessQuorum()) {
+      return;
+    }
     draft.tell(
-        hasNoise
-            ? Diagnostic.info("A round needs %s of %d partners.", quorum, all)
+        Diagnostic.info(
+            "After round 0, the run continues with any %d of its %d partners. Others may then learn a partner's update, so every owner must agree.",
+            run.leastPartners(1), run.partners().size()));
+    draft.tell(
+        run.allPartnersKeep()
+            ? Diagnostic.warning(
+                "all-partners-keep",
+                "Keepers must stay online, and every partner runs one, so any outage still stops the run. Ask partners on bad links to run 'coppice join --no-keeper'.")
             : Diagnostic.info(
-                "A round needs all %d partners. With privacy.epsilon, some may be away.", all));
+                "The keepers %s must stay online. Another partner's outage delays one round, until its deadline of %s or somewhat longer.",
+                String.join(", ", run.keepers()), DEADLINE.text(run.definition()).orElseThrow()));
   }
 
   static List<String> keepers(RunDraft draft) {
@@ -107,21 +168,33 @@ final class CoalitionDefaults {
   }
 
   /**
-   * Returns the partners that run a keeper: all of them, or the first few if there are many.
-   * Retraining reuses the earlier keepers, because the data owners have already agreed to trust
-   * them.
+   * Returns the members that run a keeper: all that are willing, or a few if there are many. If an
+   * earlier run has passed over willing ones, retraining reuses its keepers, because the data
+   * owners have already agreed to trust them.
    */
   private static List<String> defaultKeepers(Facts facts) {
-    List<String> partners = facts.members().map(Facts.Members::names).orElse(List.of());
-    Optional<TrainingPlan> earlier = facts.previous().map(Facts.Previous::latest);
-    return earlier
-        .filter(run -> run.keepers().size() < run.partners().size())
-        .map(run -> partners.stream().filter(run.keepers()::contains).toList())
+    List<String> willing = facts.members().map(Facts.Members::willingKeepers).orElse(List.of());
+    return facts
+        .previous()
+        .map(Facts.Previous::latest)
+        .filter(TrainingPlan::isPrivate)
+        .filter(
+            run ->
+                willing.stream()
+                    .anyMatch(
+                        name -> run.partnerKey(name).isPresent() && !run.keepers().contains(name)))
+        .map(run -> willing.stream().filter(run.keepers()::contains).toList())
         .filter(staying -> staying.size() >= DefinitionRules.MIN_KEEPERS)
-        .orElse(
-            partners.size() > DefinitionRules.MAX_KEEPERS
-                ? partners.subList(0, DEFAULT_KEEPERS)
-                : partners);
+        .orElse(willing.size() > DefinitionRules.MAX_KEEPERS ? few(willing) : willing);
+  }
+
+  /** Prefers the keepers without data, because they were invited to stay online. */
+  private static List<String> few(List<String> willing) {
+    return willing.stream()
+        .sorted(Comparator.comparing(Role.PARTNER::includes))
+        .limit(DEFAULT_KEEPERS)
+        .sorted()
+        .toList();
   }
 
   /**
@@ -142,7 +215,7 @@ final class CoalitionDefaults {
       long millis = Duration.ofMinutes(minutes).toMillis();
       draft.choose(DEADLINE, millis, "twice the time of the transfers at 64 kbit/s");
       run.patience()
-          .filter(usual -> usual.toMinutes() < minutes)
+          .filter(usual -> run.hasDifferentialPrivacy() && usual.toMinutes() < minutes)
           .ifPresent(
               _ -> draft.choose(PARTNER_PATIENCE, millis, "a keeper uploads as much as an agent"));
     }

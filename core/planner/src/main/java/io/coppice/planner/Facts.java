@@ -5,6 +5,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EarlierRound;
@@ -67,7 +68,7 @@ public record Facts(
   /**
    * The partners that were invited to train together.
    *
-   * @param partners the partners that have joined, sorted by name
+   * @param partners the partners and the keepers without data that have joined, sorted by name
    * @param agents the public keys of their agents, sorted by agent id
    * @param missing the names of the invited partners that have not joined yet
    * @param terms the differential privacy requirements that partners have reported, by partner name
@@ -77,6 +78,18 @@ public record Facts(
       List<TrustedKey> agents,
       List<String> missing,
       Map<String, NoiseTerms> terms) {
+    /** The number of members with data. */
+    int withData() {
+      return Role.PARTNER.among(partners).size();
+    }
+
+    /** The names of the members that have not declined to run a keeper. */
+    List<String> willingKeepers() {
+      return names().stream()
+          .filter(name -> !terms.containsKey(name) || terms.get(name).runsKeeper())
+          .toList();
+    }
+
     List<String> names() {
       return partners.stream().map(Partner::getName).toList();
     }

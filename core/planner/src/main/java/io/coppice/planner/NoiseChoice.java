@@ -82,6 +82,9 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
         areFree ? NoiseTerms.DEFAULT_LIMIT : choice.forPeople(Optional.empty()),
         "private histograms always have noise");
     histograms.choose(Settings.NOISELESS_TRAINING, true, "the training has no epsilon");
+    // Owners consent to a quorum only for the training.
+    histograms.reset(Settings.PARTNER_QUORUM);
+    histograms.reset(Settings.PARTNER_PATIENCE);
   }
 
   private void applyTo(RunDraft draft) {
@@ -222,10 +225,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   /** Returns a copy in which every partner has spent a further {@code muSquared} of its budget. */
   private NoiseChoice after(double muSquared) {
     Map<String, NoiseTerms> later = new TreeMap<>(partners);
-    later.replaceAll(
-        (_, terms) ->
-            new NoiseTerms(
-                terms.need(), terms.limit(), terms.spent() + muSquared, terms.isPerPerson()));
+    later.replaceAll((_, terms) -> terms.withSpent(terms.spent() + muSquared));
     return new NoiseChoice(later, keepers, request);
   }
 

@@ -110,6 +110,12 @@ final class RunDraft {
     given = given.with(setting, value);
   }
 
+  /** Returns a setting to its general default, even if the user has given a value. */
+  void reset(Setting<?> setting) {
+    given = given.only(other -> !other.equals(setting));
+    forget(setting);
+  }
+
   void forget(Setting<?> setting) {
     chosen.remove(setting);
   }

@@ -32,6 +32,7 @@ public final class RunPlanner {
           CoalitionDefaults::choosePartners,
           DataDefaults::choose,
           Pretrained::choose,
+          CoalitionDefaults::chooseQuorum,
           TableDefaults::choose,
           TrainingDefaults::choose,
           TrainingDefaults::chooseTiny,
@@ -61,6 +62,7 @@ public final class RunPlanner {
     TrainingRun run = new DefinitionBuilder(draft).build();
     SizeLimitDefaults.check(draft, run);
     TrafficLimit.check(draft, run);
+    CoalitionDefaults.explainQuorum(draft, TrainingPlan.of(run, 0));
     DensityDefaults.aboutEmbeddings(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);

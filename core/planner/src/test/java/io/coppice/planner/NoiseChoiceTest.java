@@ -26,12 +26,14 @@ class NoiseChoiceTest {
 
   private final Map<String, NoiseTerms> terms =
       new TreeMap<>(
-          Map.of("plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true)));
+          Map.of(
+              "plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true, true)));
   private final List<Diagnostic> notes = new ArrayList<>();
   private final Overrides draft = new Overrides();
 
   private void clinic(Need need, double limit, double spent) {
-    terms.put("clinic", NoiseTerms.parse(new NoiseTerms(need, limit, spent, false).text()).get());
+    terms.put(
+        "clinic", NoiseTerms.parse(new NoiseTerms(need, limit, spent, false, true).text()).get());
   }
 
   private Facts facts(Integer people) {

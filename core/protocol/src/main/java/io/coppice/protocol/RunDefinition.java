@@ -328,7 +328,25 @@ public class RunDefinition {
 
   /** Whether this is a private run whose quorum needs every partner. */
   public boolean needsAllPartners() {
-    return isPrivate() && definition.getPrivacy().getQuorum() >= partners().size();
+    return isPrivate() && definition.getPrivacy().getQuorum() >= partnerCount();
+  }
+
+  /**
+   * Whether sums without noise may lack partners. Comparing such sums can show one partner's
+   * update, so every owner must consent.
+   */
+  public boolean hasNoiselessQuorum() {
+    return isPrivate() && !hasDifferentialPrivacy() && !needsAllPartners();
+  }
+
+  /**
+   * The fewest partners in a round's sum of a private run. Without noise, round 0 needs all, so
+   * that no run continues without an owner who has refused its quorum.
+   */
+  public int leastPartners(int round) {
+    return round <= 0 && hasNoiselessQuorum()
+        ? partnerCount()
+        : definition.getPrivacy().getQuorum();
   }
 
   /** Whether noise protects single records: differential privacy. */
@@ -358,7 +376,7 @@ public class RunDefinition {
     return Stream.iterate(id(), Objects::nonNull, earlier::remove).toList();
   }
 
-  /** The partners that unblind a private run, in ascending order; none in an open run. */
+  /** The members that unblind a private run, in ascending order; none in an open run. */
   public List<String> keepers() {
     return isPrivate() ? List.copyOf(definition.getPrivacy().getKeepers()) : List.of();
   }
@@ -377,10 +395,14 @@ public class RunDefinition {
 
   /**
    * The fewest keepers in a round. A partner without a keeper relies on all the others, so keepers
-   * may be absent only if every partner has one.
+   * may be absent only if each partner has one, and nobody else. It also takes noise, because a
+   * dropped round repeats its model.
    */
   public int leastKeepers() {
-    return patience().isPresent() && keepers().size() == partners().size()
+    return hasDifferentialPrivacy()
+            && patience().isPresent()
+            && keepers().size() == partnerCount()
+            && allPartnersKeep()
         ? definition.getPrivacy().getQuorum()
         : keepers().size();
   }
@@ -390,8 +412,29 @@ public class RunDefinition {
     return leastKeepers() < keepers().size();
   }
 
-  /** The partners of a private run; none in an open run. */
+  /** Whether each partner runs a keeper, so that none relies on others. */
+  public boolean allPartnersKeep() {
+    return keepers().stream().filter(Role.PARTNER::includes).count() == partnerCount();
+  }
+
+  /** Avoids the copies of {@link #partners}, because the coordinator asks for every record. */
+  private int partnerCount() {
+    return isPrivate()
+        ? (int)
+            definition.getPrivacy().getPartners().stream()
+                .map(Partner::getName)
+                .filter(Role.PARTNER::includes)
+                .count()
+        : 0;
+  }
+
+  /** The {@link #members} that have data. */
   public Set<Partner> partners() {
+    return Role.PARTNER.among(members());
+  }
+
+  /** The partners of a private run, and its keepers without data; none in an open run. */
+  public Set<Partner> members() {
     return isPrivate()
         ? definition.getPrivacy().getPartners().stream()
             .map(RecordCopies::of)
@@ -399,7 +442,7 @@ public class RunDefinition {
         : Set.of();
   }
 
-  /** The key of a partner of a private run. */
+  /** The key of a member of a private run. */
   public Optional<ByteBuffer> partnerKey(String partner) {
     return definition.getPrivacy().getPartners().stream()
         .filter(known -> known.getName().equals(partner))

@@ -2,6 +2,7 @@ package io.coppice.host;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.planner.Facts;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
@@ -37,7 +38,10 @@ public final class Members {
             .sorted(Comparator.comparing(TrustedKey::getPartner))
             .map(agent -> new io.coppice.schemas.Partner(agent.getPartner(), agent.getPublicKey()))
             .toList(),
-        agents.stream().sorted(Comparator.comparing(TrustedKey::getAgentId)).toList(),
+        agents.stream()
+            .filter(agent -> Role.PARTNER.includes(agent.getPartner()))
+            .sorted(Comparator.comparing(TrustedKey::getAgentId))
+            .toList(),
         all.stream().filter(partner -> partner.agent().isEmpty()).map(Partner::name).toList(),
         terms);
   }
@@ -47,6 +51,7 @@ public final class Members {
     return coalition.partners().all().stream()
         .filter(partner -> partner.agent().isPresent())
         .map(Partner::name)
+        .filter(Role.PARTNER::includes)
         .toList();
   }
 
@@ -78,11 +83,11 @@ public final class Members {
             .map(TrustedKey::getPublicKey)
             .collect(Collectors.toSet());
     List<String> gone =
-        run.partners().stream()
+        run.members().stream()
             .filter(partner -> !keys.contains(partner.getPublicKey()))
             .map(partner -> partner.getName())
             .sorted()
             .toList();
-    return gone.size() < run.partners().size() ? gone : List.of();
+    return gone.size() < run.members().size() ? gone : List.of();
   }
 }

@@ -124,7 +124,7 @@ final class NextRun {
       }
       validated =
           earlier.validatesEachRound()
-              ? view.validation().near(round.round())
+              ? view.validation().near(round.round()).flatMap(view.validation()::ofAllPartners)
               : view.validation().newest();
     } catch (Violation e) {
       throw UserError.failed(

@@ -24,7 +24,6 @@ import io.coppice.planner.SettingsText;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.relay.Coalition;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
@@ -261,10 +260,7 @@ public final class RunStarter {
         && !members.terms().isEmpty()
         && TrainingPlans.find(cluster.open(), given.runId()).isPresent()) {
       // The run is paid already.
-      members
-          .terms()
-          .replaceAll(
-              (_, terms) -> new NoiseTerms(terms.need(), terms.limit(), 0, terms.isPerPerson()));
+      members.terms().replaceAll((_, terms) -> terms.withSpent(0));
     }
     return known.with(members);
   }

@@ -5,6 +5,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.consent.Terms;
 import io.coppice.protocol.definition.DefinitionRules;
@@ -42,7 +43,7 @@ public final class KeeperProgram extends Program {
   private Path partners;
 
   @Option(names = "--quorum", paramLabel = "N")
-  private Integer quorum;
+  private int quorum = QuorumConsent.ALL;
 
   @Option(names = "--directory", paramLabel = "DIR", defaultValue = "keeper")
   private Path directory;
@@ -64,7 +65,7 @@ public final class KeeperProgram extends Program {
     Map<String, ByteBuffer> known =
         UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
     UserError.checkAtLeast("--quorum", quorum, DefinitionRules.MIN_PARTNERS);
-    Terms.Listed listed = Terms.Listed.of(known, quorum == null ? known.size() : quorum, List.of());
+    Terms.Listed listed = Terms.Listed.of(known, quorum, List.of());
     Terms terms =
         new Terms(
             listed,

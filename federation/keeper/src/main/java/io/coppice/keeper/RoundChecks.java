@@ -43,7 +43,7 @@ final class RoundChecks {
   }
 
   /** The partners whose updates are in a sum. */
-  Set<Partner> partners(ContributorsNamed named) {
+  private Set<Partner> partners(ContributorsNamed named) {
     return named.getContributors().stream()
         .map(contributor -> vouching.get(contributor.getAgentId()))
         .filter(Objects::nonNull)
@@ -85,7 +85,7 @@ final class RoundChecks {
         return refusal("agent %s has blinded its update for other keepers", id);
       }
     }
-    int least = run.definition().getPrivacy().getQuorum();
+    int least = run.leastPartners(named.getRound());
     long known = partners(named).stream().filter(isKnown).count();
     return known >= least
         ? Optional.empty()

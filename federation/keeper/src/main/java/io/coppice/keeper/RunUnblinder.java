@@ -188,7 +188,9 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   private boolean mayStart() throws InterruptedException {
     boolean hasWaited = objections.waitsForOwner();
-    objections.take(identity.consent().decideStart(log, run));
+    if (ownerAllows(new RunFacts.Keep())) {
+      objections.take(identity.consent().decideStart(log, run));
+    }
     if (hasWaited && objections.waitsForOwner()) {
       return false; // the owner may take days; the vouchers are checked again after the answer
     }
@@ -270,7 +272,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       ByteBuffer list = ContentDigest.of(run.id(), named);
       if (!memory.allows(round, list)) {
         refuse(AbsenceReason.RESTORED, round, "it was unblinded before with other contributors");
-      } else if (ownerAllows(new RunFacts.Sum(checks.partners(named)))) {
+      } else if (ownerAllows(new RunFacts.Sum())) {
         unblind(named, list);
       }
     }

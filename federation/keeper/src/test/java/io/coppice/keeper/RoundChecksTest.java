@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Test;
 /** What an operator may try to get a single update out of an honest keeper. */
 class RoundChecksTest {
 
-  private static final int ROUND = 4;
   private static final ByteBuffer START = ByteBuffer.wrap(new byte[32]);
 
-  private final Partners partners = new Partners("east", "north", "west");
+  private int round = 4;
+  private Partners partners = new Partners("east", "north", "west");
   private final Map<ByteBuffer, UpdateSubmitted> submissions = new HashMap<>();
   private final List<Contributor> contributors = new ArrayList<>();
 
@@ -63,13 +63,13 @@ class RoundChecksTest {
 
   private void contribute(String... agents) {
     for (String agent : agents) {
-      contributes(agent, "run", ROUND, START);
+      contributes(agent, "run", round, START);
     }
   }
 
   private String refusal(TrainingPlan run, Map<String, ByteBuffer> known) {
     ContributorsNamed named =
-        new ContributorsNamed(ROUND, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
+        new ContributorsNamed(round, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
     return new RoundChecks(
             run, partner -> partner.getPublicKey().equals(known.get(partner.getName())))
         .refusal(named, submissions, run.keepers(), START)
@@ -87,6 +87,19 @@ class RoundChecksTest {
     contribute("a", "b", "d", "e"); // two of each
     assertThat(refusal(run("a", "b", "c", "d", "e"), partners.known()))
         .isEqualTo("it has updates of only 2 known partners, and needs 3");
+  }
+
+  @Test
+  void aQuorumWithoutNoiseCountsOnlyAfterRoundZero() {
+    partners = new Partners("east", "north", "south", "west");
+    contribute("a", "b", "c");
+    assertThat(refusal(run("a", "b", "c", "d"), partners.known())).isEmpty();
+
+    round = 0;
+    contributors.clear();
+    contribute("a", "b", "c");
+    assertThat(refusal(run("a", "b", "c", "d"), partners.known()))
+        .isEqualTo("it has updates of only 3 known partners, and needs 4");
   }
 
   @Test
@@ -117,11 +130,11 @@ class RoundChecksTest {
   @Test
   void updatesOfAnotherRunOrRoundStayBlinded() {
     contribute("a", "b");
-    contributes("c", "run", ROUND - 1, START);
+    contributes("c", "run", round - 1, START);
     assertThat(refusal(run("a", "b", "c"), partners.known()))
         .isEqualTo("the update of agent c is of another run or round");
     contributors.removeLast();
-    contributes("c", "twin", ROUND, START);
+    contributes("c", "twin", round, START);
     assertThat(refusal(run("a", "b", "c"), partners.known()))
         .isEqualTo("the update of agent c is of another run or round");
   }
@@ -130,6 +143,7 @@ class RoundChecksTest {
   void anUpdateForOtherKeepersStaysBlinded() {
     contribute("a", "b", "c");
     TrainingRun definition = run("a", "b", "c").definition();
+    Partners.withNoise(definition, 8);
     definition.getPrivacy().setPatienceMillis(1L);
     definition.getPrivacy().setQuorum(2);
     submissions
@@ -148,7 +162,7 @@ class RoundChecksTest {
   @Test
   void agentsThatWereGivenACraftedModelAreProtected() {
     contribute("a", "b");
-    contributes("c", "run", ROUND, ByteBuffer.wrap(new byte[] {1}));
+    contributes("c", "run", round, ByteBuffer.wrap(new byte[] {1}));
     assertThat(refusal(run("a", "b", "c"), partners.known()))
         .isEqualTo("agent c started from another model than the log says");
   }

@@ -30,6 +30,7 @@ final class NoiseTermsReporter {
       Optional<PrivacyBudget.Limit> limit,
       Set<String> openRuns,
       boolean isPerPerson,
+      boolean runsKeeper,
       long budgetModified) {}
 
   private record Report(Inputs inputs, NoiseTerms terms) {}
@@ -53,7 +54,9 @@ final class NoiseTermsReporter {
   void reportIfChanged(Set<String> openRuns) {
     boolean isPerPerson = data.filter(LocalDataSource::hasIdentifier).isPresent();
     long budgetModified = home.file(PartnerHome.BUDGET).toFile().lastModified();
-    Inputs inputs = new Inputs(home.noise(), home.limit(), openRuns, isPerPerson, budgetModified);
+    Inputs inputs =
+        new Inputs(
+            home.noise(), home.limit(), openRuns, isPerPerson, home.runsKeeper(), budgetModified);
     Report before = last;
     if (before != null && before.inputs.equals(inputs)) {
       return;

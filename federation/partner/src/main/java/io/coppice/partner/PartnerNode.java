@@ -14,6 +14,7 @@ import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PrivacyBudget;
+import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
@@ -23,6 +24,7 @@ import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
@@ -79,6 +81,13 @@ public final class PartnerNode implements AutoCloseable {
    */
 
   private static final Duration LOOK = Duration.ofMillis(500);
+
+  /** For a keeper without data, whose agent is never started. */
+  private static final Workload NO_DATA =
+      Workload.of(
+          _ -> {
+            throw new IllegalStateException("This member has no data.");
+          });
 
   private final PeriodicTasks tasks = new PeriodicTasks(this::complain);
   private final CountDownLatch ended = new CountDownLatch(1);
@@ -137,6 +146,8 @@ public final class PartnerNode implements AutoCloseable {
     private Optional<String> maxEpsilon = Optional.empty();
     private Optional<Boolean> requiresNoise = Optional.empty();
     private Optional<Boolean> trustsOperator = Optional.empty();
+    private Optional<Boolean> runsKeeper = Optional.empty();
+    private Optional<Integer> quorum = Optional.empty();
     private Approver approver = Approver.NOBODY;
     private Consumer<PartnerEvent> listener =
         event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
@@ -247,7 +258,44 @@ public final class PartnerNode implements AutoCloseable {
       return this;
     }
 
+    /**
+     * Sets whether this partner runs a keeper in new runs. Without one, it needs less traffic and
+     * may be offline, but must rely on the other keepers. It still keeps the runs that its keeper
+     * has joined. The setting is remembered. Default: yes.
+     */
+    public Builder keeper(boolean runsOne) {
+      runsKeeper = Optional.of(runsOne);
+      return this;
+    }
+
+    /**
+     * Answers {@link Question.Quorum} in advance, for the present partners. It is remembered.
+     *
+     * @param least the fewest partners in a sum without noise, such as {@code 3}. {@code all} takes
+     *     back each earlier yes
+     * @throws IllegalArgumentException for any other text, or a number below 3
+     */
+    public Builder quorum(String least) {
+      quorum = Optional.of(QuorumConsent.parse(least));
+      return this;
+    }
+
+    private boolean isKeeperOnly() {
+      return Role.KEEPER_ONLY.includes(home.partner());
+    }
+
     private void rememberAnswers() {
+      if (isKeeperOnly()
+          && (data.isPresent()
+              || trainer.isPresent()
+              || quorum.isPresent()
+              || !runsKeeper.orElse(true))) {
+        throw UserError.badInput(
+            "%s is invited as a keeper without data: run 'coppice join' without --data, --quorum and --no-keeper.",
+            home.partner());
+      }
+      runsKeeper.ifPresent(runsOne -> home.remember(PartnerHome.KEEPER, runsOne));
+      quorum.ifPresent(new ConsentPolicy(home)::limitQuorum);
       maxEpsilon.ifPresent(home::rememberLimit);
       requiresNoise.ifPresent(home::rememberNoise);
       trustsOperator.ifPresent(home::rememberTrust);
@@ -335,7 +383,7 @@ public final class PartnerNode implements AutoCloseable {
     private LocalSetup prepare() throws InterruptedException {
       OwnerMessages owner = new OwnerMessages(home, listener);
       LocalSetup setup = LocalSetup.of(home, owner, trainer, allowsOpenRuns);
-      return trainer.isPresent()
+      return trainer.isPresent() || isKeeperOnly()
           ? setup
           : setup.withData(data, export.map(source -> new DailyExport(source, owner)));
     }
@@ -368,6 +416,7 @@ public final class PartnerNode implements AutoCloseable {
     private void askForConsent(LocalSetup setup, Questions questions) throws InterruptedException {
       setup.noteDeclaration();
       questions.askFirst(allowsOpenRuns, trainer.isPresent());
+      quorum.ifPresent(setup.consent()::limitQuorum); // a first start knows its partners only now
       if (trainer.isPresent() && !home.trustsOperatorWeights()) {
         throw UserError.failed(
             "Your own network needs the operator's initial weights. To be asked again, delete %s.",
@@ -379,7 +428,8 @@ public final class PartnerNode implements AutoCloseable {
   }
 
   /**
-   * Reads an invitation, but touches neither the directory nor the relay yet.
+   * Reads an invitation, but touches neither the directory nor the relay yet. An invitation for a
+   * keeper without data needs neither data nor a trainer.
    *
    * @param invitation the file from the operator
    * @param directory where the partner stores its key, the owner's answers and the models. At
@@ -401,7 +451,7 @@ public final class PartnerNode implements AutoCloseable {
     files = setup.data().map(_ -> new OwnFiles(setup, log, () -> isWithdrawn, this::rejoin));
     Workload workload =
         new SuspectModels(home)
-            .watching(files.map(Workload::of).orElseGet(setup.trainer()::orElseThrow), owner);
+            .watching(files.map(Workload::of).or(setup::trainer).orElse(NO_DATA), owner);
 
     SimpleMeterRegistry meters = new SimpleMeterRegistry();
     keeper =
@@ -435,8 +485,10 @@ public final class PartnerNode implements AutoCloseable {
   private void startOver() {
     relay.terms().reportAgain(); // a restored relay may have outdated privacy terms
     keeper.startOver();
-    agent.startOver();
-    verifiers.startOver();
+    if (Role.PARTNER.includes(home.partner())) {
+      agent.startOver();
+      verifiers.startOver();
+    }
     isCompared = true;
   }
 

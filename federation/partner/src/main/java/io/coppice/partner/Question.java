@@ -132,6 +132,17 @@ public sealed interface Question {
   record Keepers(String run, List<String> keepers) implements Question {}
 
   /**
+   * May runs without differential privacy continue while some of these partners are away? Comparing
+   * sums with and without the owner can then show its update to every reader of the log.
+   *
+   * @param quorum the fewest partners in a sum
+   */
+  record Quorum(String run, int quorum, List<String> partners) implements Question {}
+
+  /** At the first start of a party without data: does it run a keeper for these partners? */
+  record Keeping(List<String> partners) implements Question {}
+
+  /**
    * May a run preprocess the data in a new way? Each new preprocessing lets the operator learn more
    * about the same data.
    *

@@ -15,7 +15,7 @@ import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
 import io.coppice.partner.trainer.Trainer;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
@@ -24,7 +24,6 @@ import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Partner;
 import java.time.Duration;
 import java.util.Collection;
@@ -126,9 +125,13 @@ final class Questions {
       // A custom trainer always starts from the operator's weights, so the owner is asked whether
       // it trusts the operator with them.
       boolean trusts = hasTrainer || terms.trustsRecipes();
-      if (!isYes(
-          new Question.Participation(
-              names(partners), limit(), terms.requiresNoise(), trusts, hasTrainer))) {
+      List<String> withData = names(Role.PARTNER.among(partners));
+      Question question =
+          Role.KEEPER_ONLY.includes(home.partner())
+              ? new Question.Keeping(withData)
+              : new Question.Participation(
+                  withData, limit(), terms.requiresNoise(), trusts, hasTrainer);
+      if (!isYes(question)) {
         throw UserError.failed("Without your consent, nothing happens. No data were sent.");
       }
       agree(partners, former);
@@ -181,7 +184,7 @@ final class Questions {
       List<String> invited = invited();
       Optional<Set<Partner>> found =
           unfinished(TrainingPlans.all(log)).stream()
-              .map(state -> state.run().partners())
+              .map(state -> state.run().members())
               .findFirst()
               .or(() -> joined(invited, least));
       if (found.isPresent()) {
@@ -219,9 +222,9 @@ final class Questions {
     for (RunState state : unfinished(runs)) {
       TrainingPlan run = runs.get(runs.indexOf(state.run()));
       settle(run, new RunFacts.Review());
-      summed(state).ifPresent(partners -> settle(run, new RunFacts.Sum(partners)));
+
       if (continuesStrangers(run)) {
-        askPartners(run.partners());
+        askPartners(run.members());
       }
     }
     // A new partner compares key fingerprints with the others by phone before its first run. So
@@ -240,6 +243,7 @@ final class Questions {
       switch (ask.subject()) {
         case PARTNERS -> askPartners(ask.partners());
         case KEEPERS -> askKeepers(run, ask.partners());
+        case QUORUM -> askQuorum(run);
         case PREPROCESSING -> askPreprocessing(run);
         case NETWORK -> askNetwork(run, ask.state());
         case HISTOGRAMS -> askRecipe(run);
@@ -266,8 +270,8 @@ final class Questions {
         new Question.NewPartners(
             names(partners),
             sets.agreed().stream()
-                .filter(before -> !before.equals(partners))
-                .map(before -> difference(before, partners))
+                .map(before -> difference(Role.PARTNER.among(before), Role.PARTNER.among(partners)))
+                .filter(changed -> !changed.isEmpty())
                 .distinct()
                 .toList(),
             areKnown(partners) && areKnown(former)
@@ -298,6 +302,14 @@ final class Questions {
             consent.remember(yes ? Word.RELY : Word.DISTRUST, keepers);
           }
         });
+  }
+
+  private void askQuorum(TrainingPlan run) {
+    int quorum = run.definition().getPrivacy().getQuorum();
+    askOnce(
+        List.of(Subject.QUORUM, run.members(), quorum),
+        new Question.Quorum(run.id(), quorum, names(run.partners())),
+        yes -> consent.rememberQuorum(run, yes));
   }
 
   private void askPreprocessing(TrainingPlan run) {
@@ -398,7 +410,7 @@ final class Questions {
   }
 
   private List<RunState> unfinished(List<TrainingPlan> runs) {
-    return log.states(runs.stream().filter(run -> home.isAmong(run.partners())).toList()).stream()
+    return log.states(runs.stream().filter(run -> home.isAmong(run.members())).toList()).stream()
         .filter(state -> !state.isOver())
         .toList();
   }
@@ -413,7 +425,7 @@ final class Questions {
     }
     List<TrainingPlan> all = TrainingPlans.all(log);
     List<String> lineage = run.lineage(all);
-    return all.stream().anyMatch(plan -> lineage.contains(plan.id()) && !areKnown(plan.partners()));
+    return all.stream().anyMatch(plan -> lineage.contains(plan.id()) && !areKnown(plan.members()));
   }
 
   /** Fetches one line per invited partner: its name, followed by its key once it has joined. */
@@ -422,26 +434,18 @@ final class Questions {
   }
 
   /**
-   * All invited partners; empty if one has not joined yet, or there are fewer than {@code least}.
+   * All invited members; empty if one has not joined yet, or fewer than {@code least} have data.
    */
   private Optional<Set<Partner>> joined(List<String> invited, int least) {
     return Optional.of(PartnerSets.joined(invited))
-        .filter(all -> all.size() >= Math.max(invited.size(), least));
-  }
-
-  private static Optional<Set<Partner>> summed(RunState state) {
-    RunDefinition run = state.run();
-    return state
-        .named()
-        .map(named -> named.getContributors().stream().map(Contributor::getAgentId).toList())
-        .map(agents -> PartnerSets.named(run, run.partnersOf(agents)));
+        .filter(all -> all.size() >= invited.size() && Role.PARTNER.among(all).size() >= least);
   }
 
   /** Everybody else who has trained a model with one of these partners. */
   private Set<Partner> former(Set<Partner> partners) {
     return log.states(log.runs()).stream()
         .filter(state -> state.closedRounds() > 0)
-        .map(state -> state.run().partners())
+        .map(state -> state.run().members())
         .filter(earlier -> !Collections.disjoint(earlier, partners))
         .flatMap(Set::stream)
         .filter(partner -> !partners.contains(partner))

@@ -1,8 +1,10 @@
 package io.coppice.partner;
 
+import io.coppice.common.Shell;
 import io.coppice.consent.RunConsent;
 import io.coppice.data.Notation;
 import io.coppice.planner.Recipe;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -53,6 +55,8 @@ public final class TerminalApprover implements Approver {
           case Question.Buffers buffers -> explain(buffers);
           case Question.NewPartners set -> explain(set);
           case Question.Keepers keepers -> explain(keepers);
+          case Question.Quorum quorum -> explain(quorum);
+          case Question.Keeping keeping -> explain(keeping);
           case Question.Preprocessing changed -> explain(changed);
         };
     if (question instanceof Question.Noise) { // differential privacy stays on by default
@@ -296,17 +300,49 @@ public final class TerminalApprover implements Approver {
     out.printf(
         """
 
-        Keepers are the partners who decrypt the sums. In run %s, you are not one of them.
+        Keepers decrypt the sums. In run %s, you are not one of them.
         Its keepers are %s.
           * Your updates stay secret if one of them is honest. Together they can read your updates,
             and leave out the noise of differential privacy.
-          * They check for you that the operator does not tamper with the model, unless they run
-            with --verify false.
+          * A single one can steer the model, also towards weights that reveal more of your data.
+            So the operator should run none of them. Ask who does.
           * With noise, a sum may lack partners. Comparing such sums can reveal averages of your data.
         Your answer holds for all runs with these keepers, and the keys that you have compared.
         """,
         keepers.run(), names(keepers.keepers()));
     return "Do you rely on these keepers?";
+  }
+
+  private String explain(Question.Quorum asked) {
+    out.printf(
+        """
+
+        Run %s may continue while partners are away, with any %d of %s.
+          * Comparing sums with and without you can show your own update to every reader of the log.
+            That can reveal which rows, classes or faults are yours, and even whole rows.
+          * The operator can pretend that you are away. The run also continues if you withdraw.
+          * With the operator, %d partners can then compute your update exactly.
+        After a no, such runs cannot start. Your answer holds for all runs with these partners.
+        To take back a yes, pass %s. That may not stop a run that has begun.
+        """,
+        asked.run(),
+        asked.quorum(),
+        names(asked.partners()),
+        asked.quorum() - 1,
+        Shell.option("--quorum all", "quorum=\"all\""));
+    return "Do you accept that others may learn your update?";
+  }
+
+  private String explain(Question.Keeping keeping) {
+    out.printf(
+        """
+
+        You run a keeper for %s. It helps to decrypt their sums, and reads no data here.
+          * Their updates stay secret if one keeper is honest, so give the operator no access to this machine.
+          * Each round waits for this machine, so keep it online.
+        """,
+        names(keeping.partners()));
+    return "Do you agree?";
   }
 
   private String explain(Question.Preprocessing changed) {
@@ -369,9 +405,10 @@ public final class TerminalApprover implements Approver {
     int width = keys.stream().mapToInt(key -> key.partner().length()).max().orElse(1);
     for (var key : keys) {
       out.printf(
-          "  %-" + width + "s  %s%s%n",
+          "  %-" + width + "s  %s%s%s%n",
           key.partner(),
           key.words(),
+          Role.KEEPER_ONLY.includes(key.partner()) ? "   (keeper without data)" : "",
           key.isReadHere() ? "   <- you read these" : "");
     }
   }

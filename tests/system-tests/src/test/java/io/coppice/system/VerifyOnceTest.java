@@ -70,7 +70,7 @@ class VerifyOnceTest {
           PartnerNode _ = starts.get(1).get();
           PartnerNode c = starts.get(2).get()) {
         Path model = directory.resolve("net.npz");
-        trainer(() -> {}).save(model);
+        trainer(WEIGHTS, () -> {}).save(model);
         CommandRun start =
             cluster.command(
                 "run start --run %s --model %s --coalition %s --rounds %d --local-steps 1 --set training.batch=50 --pruning none %s"
@@ -119,7 +119,7 @@ class VerifyOnceTest {
         };
     PartnerNode.Builder node =
         PartnerNode.builder(invitation, directory.resolve(name))
-            .trainer(trainer(beforeStep))
+            .trainer(trainer(WEIGHTS, beforeStep))
             .openRuns(true)
             .approver(_ -> Optional.of(true));
     if (name.equals("c")) {
@@ -128,7 +128,8 @@ class VerifyOnceTest {
     return new FutureTask<>(node::start);
   }
 
-  private static Nd4jTrainer trainer(Runnable beforeStep) {
+  /** A network whose gradient is the mean of random inputs. */
+  static Nd4jTrainer trainer(int weights, Runnable beforeStep) {
     Nd4jTrainer.Network network =
         (_, inputs, _, gradients) -> {
           beforeStep.run();
@@ -136,9 +137,9 @@ class VerifyOnceTest {
           return 1;
         };
     return new Nd4jTrainer(
-        Map.of("weight", Nd4j.zeros(1, WEIGHTS)),
+        Map.of("weight", Nd4j.zeros(1, weights)),
         network,
-        Nd4j.randn(100, WEIGHTS),
+        Nd4j.randn(100, weights),
         Nd4j.zeros(100, 1));
   }
 }

@@ -41,6 +41,7 @@ public final class RunOptions implements IModelTransformer {
               Map.entry("--model", Settings.NETWORK),
               Map.entry("--participants", Settings.PARTICIPANTS),
               Map.entry("--pruning", Settings.POLICY),
+              Map.entry("--quorum", Settings.PARTNER_QUORUM),
               Map.entry("--rounds", Settings.ROUNDS),
               Map.entry("--seed", Settings.SEED)));
 

@@ -197,7 +197,7 @@ public final class Federation implements AutoCloseable {
       return;
     }
     Map<String, ByteBuffer> known = new HashMap<>();
-    run.partners()
+    run.members()
         .forEach(
             partner -> known.put(partner.getName(), key(directory, partner.getName()).publicKey()));
     for (String name : run.keepers()) {

@@ -9,6 +9,8 @@ import io.coppice.planner.Purpose;
 import io.coppice.planner.Recipe;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Validity;
@@ -30,8 +32,9 @@ class ValidationCurveTest {
   private final Random random = new Random(1);
 
   private ValidationCurve curve;
+  private int partners = 3;
 
-  private static TrainingPlan table(String... settings) {
+  private TrainingPlan table(String... settings) {
     Overrides given =
         new Overrides()
             .set("algorithm=fedavg-table")
@@ -40,7 +43,8 @@ class ValidationCurveTest {
             .set("data.columns=[{name: x, kind: number}]");
     Stream.of(settings).forEach(given::set);
     return TrainingPlan.of(
-        RunPlanner.plan(given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(3, _ -> KEY)))
+        RunPlanner.plan(
+                given, Facts.of(Purpose.OPERATOR).with(LocalPartners.of(partners, _ -> KEY)))
             .definition(),
         0);
   }
@@ -72,6 +76,26 @@ class ValidationCurveTest {
     assertThat(curve.bestRound(49)).contains(49);
     validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same);
     assertThat(curve.bestRound(49)).contains(5);
+  }
+
+  @Test
+  void aScoreWithoutTheHardestPartnerChoosesNoRound() {
+    partners = 4;
+    validate(round -> round == 6 ? 0.1 : falling(round), same -> same, "privacy.quorum=3");
+    assertThat(curve.bestRound(49)).contains(5);
+
+    RoundClosed closed = new RoundClosed();
+    closed.setRound(6);
+    closed.setContributors(
+        Stream.of("agent-0", "agent-1", "agent-2")
+            .map(agent -> new Contributor(agent, 1L, null))
+            .toList());
+    curve.take(closed);
+
+    assertThat(curve.bestRound(49)).contains(49);
+    assertThat(curve.after(5).flatMap(curve::ofAllPartners)).isEqualTo(curve.after(4));
+    assertThat(curve.after(5).map(curve::figure))
+        .contains("validation error 0.100 without partner-d");
   }
 
   @Test

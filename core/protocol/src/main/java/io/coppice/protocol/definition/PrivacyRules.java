@@ -1,5 +1,7 @@
 package io.coppice.protocol.definition;
 
+import io.coppice.protocol.Role;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Partner;
@@ -25,12 +27,6 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
     }
     partners(privacy);
     vouchers(privacy);
-
-    problems.expect(
-        privacy.getPatienceMillis() == null || privacy.getEpsilon() != null,
-        "privacy.patience",
-        "Without noise, sums with and without a partner can show its rows; leave privacy.patience"
-            + " out, or add privacy.epsilon.");
 
     problems.expect(
         run.getInitialPruning() == null,
@@ -72,12 +68,21 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
         key,
         "%s must be in ascending order, each once and with an Ed25519 key in DER.",
         key);
+    int withData = Role.PARTNER.among(partners).size();
     problems.expect(
-        privacy.getQuorum() <= names.size(),
+        privacy.getQuorum() <= withData,
         "privacy.quorum",
         "privacy.quorum is %d; it must be at most the number of partners, %d.",
         privacy.getQuorum(),
-        names.size());
+        withData);
+    problems.expect(
+        privacy.getQuorum() >= withData
+            || privacy.getEpsilon() != null
+            || !RunDefinition.hasExactSums(run),
+        "privacy.quorum",
+        "privacy.quorum is %d; it must be %d, because exact sums with and without a partner would show its share exactly.",
+        privacy.getQuorum(),
+        withData);
     List<String> keepers = privacy.getKeepers();
     problems.expect(
         keepers.size() >= DefinitionRules.MIN_KEEPERS
@@ -106,6 +111,13 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
         privacy.getPartners().stream()
             .collect(Collectors.toMap(Partner::getName, Partner::getPublicKey, (a, b) -> a));
     for (TrustedKey agent : agents) {
+      problems.expect(
+          Role.PARTNER.includes(agent.getPartner()),
+          key,
+          "%s: %s is a keeper without data, so it cannot have the agent %s.",
+          key,
+          agent.getPartner(),
+          agent.getAgentId());
       ByteBuffer partner = partners.get(agent.getPartner());
       problems.expect(
           partner != null

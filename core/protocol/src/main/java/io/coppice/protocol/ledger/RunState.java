@@ -71,7 +71,7 @@ import java.util.stream.Stream;
  *  Its keepers are then its participants. KeeperJoined may come in phase STARTING; the first round
  *  waits for all keepers.
  *
- *  With privacy.patience, a quorum of keepers is enough. Each round keeps the keepers that it has
+ *  With noise and privacy.patience, a quorum of keepers is enough. Each round keeps those that it has
  *  opened with. If it cannot get its sum from them, it is dropped: it closes without contributors,
  *  from ROUND_OPEN or UNBLINDING. It is never tried again, because a late keeper may still reveal
  *  its sum. Later rounds do without the silent keepers, and their agents, until they join again.
@@ -113,8 +113,6 @@ public final class RunState {
    * otherwise scan all agents for each record.
    */
   private boolean isNobodyLeftToAsk;
-
-  private long submissionsSince;
 
   /** The state before the first ledger entry. */
   public RunState(RunDefinition run) {
@@ -269,10 +267,10 @@ public final class RunState {
 
   /**
    * When the newest round began to count submissions, in milliseconds since the epoch. A round
-   * below its quorum opens again, but keeps them. It is 0 until this object has applied an opening.
+   * below its quorum opens again, but keeps them. It is 0 before the first round.
    */
   public long submissionsSince() {
-    return submissionsSince;
+    return progress.getOpenedAt();
   }
 
   // Applying ledger entries
@@ -525,7 +523,7 @@ public final class RunState {
         "Only a short ledger asks agents by their rank.");
     boolean initial = RunDefinition.isInitialPruning(due);
     if (!again || initial) {
-      submissionsSince = opened.getOpenedAt().toEpochMilli();
+      progress.setOpenedAt(opened.getOpenedAt().toEpochMilli());
       participants.clear();
       progress.setAdmitted(0);
       progress.setRejected(0);
@@ -618,6 +616,11 @@ public final class RunState {
         contributors.getRound());
     settle(contributors.getReason(), contributors.getContributors(), contributors.getNamedAt());
     named = contributors;
+    if (run.partnersWithout(
+            contributors.getContributors().stream().map(Contributor::getAgentId).toList())
+        .isEmpty()) {
+      progress.setFullRoundMillis(contributors.getNamedAt().toEpochMilli() - submissionsSince());
+    }
     roundKeepers()
         .forEach(
             keeper -> participants.put(keeper, new Participant(Status.ASKED, NONE, 0L, NONE, 0.0)));
@@ -868,7 +871,7 @@ public final class RunState {
             left.size(),
             needed,
             run.isPrivate()
-                ? ", from " + run.definition().getPrivacy().getQuorum() + " partners"
+                ? ", from " + run.leastPartners(lastClosedRound() + 1) + " partners"
                 : "");
   }
 
@@ -959,12 +962,12 @@ public final class RunState {
   }
 
   /**
-   * Whether these agents belong to at least {@code privacy.quorum} partners. Always true in an open
-   * run.
+   * Whether these agents belong to enough partners for the open or next round. Always true in an
+   * open run.
    */
   public boolean hasPartners(Collection<String> agentIds) {
     return !run.isPrivate()
-        || run.partnersOf(agentIds).size() >= run.definition().getPrivacy().getQuorum();
+        || run.partnersOf(agentIds).size() >= run.leastPartners(lastClosedRound() + 1);
   }
 
   /**

@@ -5,15 +5,17 @@ import java.util.Optional;
 
 /**
  * What a partner tells the operator about differential privacy, so that {@code run start} can
- * choose an epsilon that all partners accept. It follows from the owner's answers and from public
- * runs, never from the data. Partners enforce their terms themselves.
+ * choose an epsilon and keepers that all partners accept. It follows from the owner's answers and
+ * from public runs, never from the data. Partners enforce their terms themselves.
  *
  * @param limit the epsilon of all runs together; infinite for no limit
  * @param spent the privacy loss so far, as mu squared (see {@code GaussianAccountant}), that counts
  *     against the limit of each person, new ones included
  * @param isPerPerson whether further runs count only for the people who are in them
+ * @param runsKeeper whether the partner is willing to run a keeper
  */
-public record NoiseTerms(Need need, double limit, double spent, boolean isPerPerson) {
+public record NoiseTerms(
+    Need need, double limit, double spent, boolean isPerPerson, boolean runsKeeper) {
 
   /** The limit of an owner who has not chosen one. */
   public static final int DEFAULT_LIMIT = 8;
@@ -30,7 +32,7 @@ public record NoiseTerms(Need need, double limit, double spent, boolean isPerPer
   public static Optional<NoiseTerms> parse(String text) {
     String number = "\\d{1,9}\\.\\d+";
     if (!text.matches(
-        "(REQUIRED|OPTIONAL|UNANSWERED) (Infinity|%1$s) %1$s (true|false)".formatted(number))) {
+        "(REQUIRED|OPTIONAL|UNANSWERED) (Infinity|%1$s) %1$s( true| false){2}".formatted(number))) {
       return Optional.empty();
     }
     String[] words = text.split(" ");
@@ -39,10 +41,17 @@ public record NoiseTerms(Need need, double limit, double spent, boolean isPerPer
             Need.valueOf(words[0]),
             Double.parseDouble(words[1]),
             Double.parseDouble(words[2]),
-            Boolean.parseBoolean(words[3])));
+            Boolean.parseBoolean(words[3]),
+            Boolean.parseBoolean(words[4])));
+  }
+
+  /** Returns the same terms with another privacy loss, as mu squared. */
+  public NoiseTerms withSpent(double other) {
+    return new NoiseTerms(need, limit, other, isPerPerson, runsKeeper);
   }
 
   public String text() {
-    return String.format(Locale.ROOT, "%s %.6f %.12f %s", need, limit, spent, isPerPerson);
+    return String.format(
+        Locale.ROOT, "%s %.6f %.12f %s %s", need, limit, spent, isPerPerson, runsKeeper);
   }
 }

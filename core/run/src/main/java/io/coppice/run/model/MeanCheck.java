@@ -6,6 +6,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.TrainingPlan;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -122,6 +123,30 @@ public record MeanCheck(Own longest, Map<Integer, Own> unjudged, Optional<Findin
             .or(() -> judge(round, mean.learned(), model.learned(), own.learned, own))
             .or(() -> finding);
     return new MeanCheck(longest, rest, first);
+  }
+
+  /**
+   * Judges the rounds that the partner has missed. It has no update of those, and honest updates
+   * may have grown meanwhile. So each mean that passes also raises the reference.
+   *
+   * @param rounds all rounds of the run so far, oldest first
+   */
+  public MeanCheck withMissed(List<RoundNorms> rounds) {
+    if (longest.equals(NEW.longest)) {
+      return this;
+    }
+    MeanCheck check = this;
+    Own reference = longest;
+    for (RoundNorms round : rounds) {
+      check =
+          new MeanCheck(longest, Map.of(round.round(), reference), check.finding).withMean(round);
+      reference =
+          new Own(
+              Math.max(reference.learned, round.mean().learned().norm()),
+              Math.max(reference.statistics, round.mean().statistics().norm()),
+              longest.allowance);
+    }
+    return new MeanCheck(longest, unjudged, check.finding);
   }
 
   private static Optional<Finding> judge(

@@ -10,6 +10,7 @@ import static io.coppice.run.SettingType.whole;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Algorithm;
@@ -316,8 +317,8 @@ public final class Settings {
               "names of partners, such as [a, b, c]",
               Settings::names,
               names -> String.join(", ", names)),
-          "all partners",
-          "Partners that run a keeper; an update stays secret as long as one is honest",
+          "all members that have not declined",
+          "Members that run a keeper; an update stays secret as long as one is honest",
           run -> partners(run).isEmpty() ? null : partners(run));
 
   public static final Setting<Double> EPSILON =
@@ -362,7 +363,7 @@ public final class Settings {
           "privacy.quorum",
           atLeast(MIN_PARTNERS),
           "all partners; with privacy.epsilon two thirds, or half if only some run a keeper",
-          "Partners whose agents must contribute to a round",
+          "Partners that a round needs. Without noise, fewer than all need every owner's consent",
           Settings::quorum);
 
   public static final Setting<Long> PARTNER_PATIENCE =
@@ -370,7 +371,7 @@ public final class Settings {
           Setting.optional(
                   "privacy.patience",
                   duration().orNone(),
-                  "5m with privacy.epsilon and at least four partners",
+                  "1m if the quorum spares a partner; 5m with privacy.epsilon",
                   "After this time, a quorum continues without the other partners")
               .in("privacy.patienceMillis")
               .otherwise(Settings::patience));
@@ -863,7 +864,7 @@ public final class Settings {
   }
 
   private static int quorum(TrainingRun run) {
-    int all = partners(run).size();
+    int all = withData(run);
     boolean mayLackSome =
         RunDefinition.hasDifferentialPrivacy(run) && !run.getPrivacy().getNoiselessTraining();
     int needed = mayLackSome ? Math.ceilDiv(2 * all, 3) : all;
@@ -871,10 +872,15 @@ public final class Settings {
   }
 
   private static Long patience(TrainingRun run) {
-    boolean hasSpare =
-        RunDefinition.hasDifferentialPrivacy(run)
-            && run.getPrivacy().getQuorum() < partners(run).size();
-    return hasSpare ? 5 * MINUTE_MILLIS : null;
+    if (run.getPrivacy() == null || run.getPrivacy().getQuorum() >= withData(run)) {
+      return null;
+    }
+    // With noise, giving up on a partner can cost a round.
+    return RunDefinition.hasDifferentialPrivacy(run) ? 5 * MINUTE_MILLIS : MINUTE_MILLIS;
+  }
+
+  private static int withData(TrainingRun run) {
+    return (int) partners(run).stream().filter(Role.PARTNER::includes).count();
   }
 
   private static List<String> partners(TrainingRun run) {

@@ -4,11 +4,15 @@ import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Figures;
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.Contributor;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.Validity;
 import java.util.Comparator;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
@@ -32,6 +36,9 @@ public final class ValidationCurve {
 
   /** The scores, by the round after which their model was validated. */
   private final NavigableMap<Integer, ValidationScore> scores = new TreeMap<>();
+
+  /** The partners whose rows a score lacks, by the same rounds. */
+  private final Map<Integer, List<String>> absent = new HashMap<>();
 
   private int newestRound = Integer.MIN_VALUE;
   private boolean isProven;
@@ -65,6 +72,37 @@ public final class ValidationCurve {
       validities.clear();
       proven.forEach(this::add);
     }
+  }
+
+  /** Notes which partners have validated in a round, because other rows give another error. */
+  public void take(RoundClosed closed) {
+    if (run.hasNoiselessQuorum()) {
+      absent.put(
+          closed.getRound() - 1,
+          run.partnersWithout(
+              closed.getContributors().stream().map(Contributor::getAgentId).toList()));
+    }
+  }
+
+  private List<String> absentFrom(int round) {
+    return absent.getOrDefault(round, List.of());
+  }
+
+  /** Whether a score has the rows of all partners, so that it can be compared across runs. */
+  public boolean hasAllPartners(ValidationScore score) {
+    return absentFrom(score.round()).isEmpty();
+  }
+
+  /** Whether two scores come from the same partners. */
+  public boolean areComparable(ValidationScore one, ValidationScore other) {
+    return absentFrom(one.round()).equals(absentFrom(other.round()));
+  }
+
+  /** This score, or else the newest one before it that {@link #hasAllPartners}. */
+  public Optional<ValidationScore> ofAllPartners(ValidationScore score) {
+    return scores.headMap(score.round(), true).descendingMap().values().stream()
+        .filter(this::hasAllPartners)
+        .findFirst();
   }
 
   private void add(RoundValidated event) {
@@ -128,7 +166,7 @@ public final class ValidationCurve {
     }
     return Optional.of(
         scores.subMap(0, last).values().stream()
-            .filter(score -> run.isEvaluated(score.round()))
+            .filter(score -> run.isEvaluated(score.round()) && areComparable(score, end.get()))
             .filter(score -> run.maskVersionIn(score.round()) == run.maskVersionIn(last + 1))
             .filter(score -> end.get().error() - score.error() > MIN_GAIN)
             .min(Comparator.comparingDouble(ValidationScore::error))
@@ -147,7 +185,8 @@ public final class ValidationCurve {
         + Figures.decimals(score.error(), 3)
         + (run.hasDifferentialPrivacy()
             ? " ± " + Figures.decimals(2 * score.standardError(), 3)
-            : "");
+            : "")
+        + (hasAllPartners(score) ? "" : " without " + Figures.list(absentFrom(score.round()), 3));
   }
 
   /** The {@link #figure}, marked "as reported" unless an audit has recomputed it. */
@@ -158,6 +197,7 @@ public final class ValidationCurve {
   /** The best score among the models with an earlier mask than the model after {@code round}. */
   public Optional<ValidationScore> bestBeforePruning(int round) {
     return scores.tailMap(0).values().stream()
+        .filter(score -> absentFrom(score.round()).equals(absentFrom(round)))
         .filter(score -> run.maskVersionIn(score.round() + 1) < run.maskVersionIn(round + 1))
         .min(Comparator.comparingDouble(ValidationScore::error));
   }

@@ -89,7 +89,9 @@ public final class Absence {
           case UNANSWERED ->
               "the owner has not answered yet; 'coppice join' shows them the question";
           case DECLINED ->
-              "the owner has not agreed to these partners or keepers; 'coppice run finish' ends the run";
+              "the owner has not agreed to these partners, keepers or quorum; 'coppice run finish' ends the run";
+          case NO_KEEPER ->
+              "the owner runs no keeper; end the run with 'coppice run finish', and start another";
           case VOUCHER -> "the keeper has found an agent whose voucher is forged or has expired";
           case BUDGET -> "the owner's privacy terms require noise, or a smaller privacy.epsilon";
           case KEYS ->

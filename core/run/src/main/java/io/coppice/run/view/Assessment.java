@@ -175,7 +175,8 @@ public record Assessment(Level level, String text) {
         curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
     if (run.run().validatesEachRound() && curve.near(round).isEmpty() && wasValidated) {
       // Abstaining at the end must not undo the bad scores before.
-      Optional<Assessment> earlier = curve.newest().flatMap(score -> regression(run, score));
+      Optional<Assessment> earlier =
+          curve.newest().flatMap(curve::ofAllPartners).flatMap(score -> regression(run, score));
       if (earlier.isPresent() || isTested) {
         return earlier;
       }
@@ -188,7 +189,9 @@ public record Assessment(Level level, String text) {
         .near(round)
         .map(
             score ->
-                regression(run, score)
+                curve
+                    .ofAllPartners(score)
+                    .flatMap(whole -> regression(run, whole))
                     .orElseGet(() -> isTested ? FINE : againstGuessing(curve, score)));
   }
 
@@ -286,7 +289,7 @@ public record Assessment(Level level, String text) {
               .formatted(change("validation error", larger.get().error(), best.error())));
     }
     ValidationScore last = curve.newest().orElseThrow();
-    return last.isClearlyAbove(best.error())
+    return curve.areComparable(last, best) && last.isClearlyAbove(best.error())
         ? new Assessment(
             Level.WORSE,
             "The run diverged or overfitted: %s. Its best model is from round %d.%s"

@@ -8,6 +8,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.RoundClosed;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * Tracks which partners were missing from the sums, and which rounds were dropped. That happens in
- * runs with {@code privacy.patience}, which continue without absent partners.
+ * runs whose quorum spares a partner.
  */
 public final class Outages {
 
@@ -28,8 +29,8 @@ public final class Outages {
   private final Map<Integer, String> changes = new HashMap<>();
   private final List<String> dropped = new ArrayList<>();
 
-  /** How many sums each partner has missed. */
-  private final SortedMap<String, Integer> missed = new TreeMap<>();
+  /** The rounds whose sums each partner has missed. */
+  private final SortedMap<String, BitSet> missed = new TreeMap<>();
 
   private List<String> absent = List.of();
   private int sums;
@@ -47,7 +48,7 @@ public final class Outages {
       return;
     }
     // If each round samples its agents, partners are left out on purpose.
-    if (run.patience().isEmpty() || run.definition().getParticipation().getParticipants() != null) {
+    if (!run.isPrivate() || run.definition().getParticipation().getParticipants() != null) {
       return;
     }
     List<String> now =
@@ -59,7 +60,7 @@ public final class Outages {
     }
     absent = now;
     sums++;
-    now.forEach(name -> missed.merge(name, 1, Integer::sum));
+    now.forEach(name -> missed.computeIfAbsent(name, _ -> new BitSet()).set(round));
   }
 
   /** A sentence if the round was dropped, or had other partners than the round before. */
@@ -71,7 +72,14 @@ public final class Outages {
   public Optional<String> summary() {
     List<String> partners =
         missed.entrySet().stream()
-            .map(entry -> "%s in %d of %d".formatted(entry.getKey(), entry.getValue(), sums))
+            .map(
+                entry ->
+                    "%s in %d of %d (%s)"
+                        .formatted(
+                            entry.getKey(),
+                            entry.getValue().cardinality(),
+                            sums,
+                            ranges(entry.getValue())))
             .toList();
     return Stream.of(
             sentence("Partners were missing from the sums: %s.", partners),
@@ -80,6 +88,17 @@ public final class Outages {
                 dropped))
         .flatMap(Optional::stream)
         .reduce((text, more) -> text + " " + more);
+  }
+
+  /** Returns a text such as "rounds 3 to 7, 12". */
+  private static String ranges(BitSet rounds) {
+    List<String> ranges = new ArrayList<>();
+    for (int first = rounds.nextSetBit(0); first >= 0; ) {
+      int end = rounds.nextClearBit(first);
+      ranges.add(first + (end > first + 1 ? " to " + (end - 1) : ""));
+      first = rounds.nextSetBit(end);
+    }
+    return (rounds.cardinality() == 1 ? "round " : "rounds ") + Figures.list(ranges, MAX_NAMED);
   }
 
   private static Optional<String> sentence(String format, List<String> items) {

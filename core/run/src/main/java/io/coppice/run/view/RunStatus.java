@@ -1,6 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.common.Figures;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.EventText;
 import io.coppice.run.TrainingPlan;
@@ -9,7 +10,6 @@ import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
-import io.coppice.schemas.Privacy;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -171,8 +171,8 @@ public record RunStatus(
   }
 
   private static boolean lacksPartners(RunView run) {
-    Privacy privacy = run.run().definition().getPrivacy();
-    return privacy != null && run.run().partnersOf(run.agents()).size() < privacy.getQuorum();
+    return run.run().isPrivate()
+        && run.run().partnersOf(run.agents()).size() < run.run().leastPartners(0);
   }
 
   private static String next(RunView run, Optional<OpenRound> open) {
@@ -219,7 +219,10 @@ public record RunStatus(
     return switch (run.standing()) {
       case WAITING -> run.run().isPrivate() && !missing(run).isEmpty();
       case RUNNING ->
-          (run.isUnblinding() || run.run().needsAllPartners() || run.run().mayLackKeepers())
+          (run.isUnblinding()
+                  || run.run().needsAllPartners()
+                  || run.run().hasNoiselessQuorum()
+                  || run.run().mayLackKeepers())
               && run.openRound()
                   .filter(round -> round.getDeadlineAt().isBefore(Instant.now()))
                   .isPresent();
@@ -255,13 +258,18 @@ public record RunStatus(
     String waits =
         "It waits for %s; ask them to check the output of their 'coppice join'. "
             .formatted(Figures.list(late, MAX_NAMED));
-    if (!run.run().mayLackKeepers()
-        && run.run().partners().size() - late.size() < DefinitionRules.MIN_PARTNERS) {
+    TrainingPlan own = run.run();
+    long rest = own.partners().size() - late.stream().filter(Role.PARTNER::includes).count();
+    if (own.hasNoiselessQuorum() && run.lastClosedRound() >= 0 && !run.isUnblinding()) {
+      return waits
+          + "If %d partners have answered, the run soon continues without the others."
+              .formatted(own.leastPartners(1));
+    }
+    if (!own.mayLackKeepers() && rest < DefinitionRules.MIN_PARTNERS) {
       return waits
           + "The run needs three partners, because a sum of two would show each the other's update."
           + " 'coppice run finish' ends it.";
     }
-    TrainingPlan own = run.run();
     boolean isSpare = !own.hasExactSums() || !run.isUnblinding();
     if (own.mayLackKeepers() && isSpare) {
       return waits + patience(own);

@@ -350,6 +350,7 @@ public final class RunView implements AutoCloseable {
         closed.getContributors().forEach(agent -> troubles.remove(agent.getAgentId()));
         slow.take(closed, records.state().agents());
         outages.take(closed);
+        validation.take(closed);
       }
       case LedgerEvent.Rejected(var rejected) -> {
         newestRejections.add(rejected);

@@ -85,6 +85,19 @@ class MeanCheckTest {
   }
 
   @Test
+  void aReturningPartnerFindsAnAccidentButToleratesTheEndOfAPlateau() {
+    MeanCheck check = trained(MeanCheck.NEW, 0, 0.2).withMean(mean(0, 0.2, 0.2));
+
+    assertThat(check.withMissed(List.of(mean(1, 1, 0), mean(2, 4, 0))).finding()).isEmpty();
+    assertThat(
+            check
+                .withMissed(List.of(mean(1, 0.2, 0), mean(2, 4, 0), mean(3, 900, 0)))
+                .finding()
+                .map(Finding::round))
+        .contains(2);
+  }
+
+  @Test
   void missedRoundsAndRunsWithNoiseAreNotJudged() {
     assertThat(trained(MeanCheck.NEW, 0, 1).withMean(mean(1, 900, 900)).finding()).isEmpty();
 

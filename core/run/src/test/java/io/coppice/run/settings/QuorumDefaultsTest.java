@@ -3,9 +3,11 @@ package io.coppice.run.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.Setting;
+import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -38,10 +40,23 @@ class QuorumDefaultsTest {
   }
 
   @Test
-  void readersRejectPatienceWithoutNoise() {
-    TrainingRun run = run(5);
-    run.getPrivacy().setPatienceMillis(1L);
+  void readersRejectAKeeperWithoutDataAsTheThirdPartner() {
+    Partners members = new Partners("a", "b", "x-keeper");
+    TreeMap<String, ByteBuffer> agents = new TreeMap<>();
+    members.known().forEach((name, key) -> agents.put(name + "-agent", key));
+
+    assertThat(
+            DefinitionValidator.problems(members.makePrivate(Definitions.run("r"), agents).build())
+                .toString())
+        .contains("at most the number of partners, 2", "x-keeper is a keeper without data");
+  }
+
+  @Test
+  void readersRejectAQuorumForExactSumsWithoutNoise() {
+    TrainingRun run = run(4);
+    run.getEncoding().setAggregate(TensorEncoding.INT64);
+
     assertThat(DefinitionValidator.problems(run))
-        .anyMatch(problem -> problem.setting().equals(Settings.PARTNER_PATIENCE));
+        .anyMatch(problem -> problem.setting().equals(Settings.PARTNER_QUORUM));
   }
 }

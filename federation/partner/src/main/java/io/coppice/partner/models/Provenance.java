@@ -158,7 +158,7 @@ public record Provenance(PartnerHome home, EventLog log) {
       checkAgreed(run);
     }
     PartnerSets sets = home.sets();
-    if (!run.isPrivate() || !run.partners().stream().allMatch(sets::knows)) {
+    if (!run.isPrivate() || !run.members().stream().allMatch(sets::knows)) {
       return operator("Run " + run.id() + " was open, or had partners that you do not know.");
     }
     if (sets.hasOnlyRetiredKeepers(run)) {

@@ -103,6 +103,9 @@ public record SuspectModels(PartnerHome home) {
     for (RoundNorms round : norms) {
       check = check.withMean(round);
     }
+    if (run.hasNoiselessQuorum()) {
+      check = check.withMissed(norms);
+    }
     if (!check.equals(stored.get())) {
       write(run, check);
     }
@@ -113,11 +116,12 @@ public record SuspectModels(PartnerHome home) {
         .or(() -> inherited.filter(_ -> accepted.isEmpty()));
   }
 
-  /** Replays an earlier run only if the partner has trained in a round without seeing its end. */
+  /** Replays an earlier run only if the partner may have missed a round, or a round's end. */
   private List<RoundNorms> unseen(Provenance provenance, TrainingPlan run, int last)
       throws InterruptedException {
-    if (read(run).orElse(MeanCheck.NEW).unjudged().keySet().stream()
-        .allMatch(round -> round > last)) {
+    if (!run.hasNoiselessQuorum()
+        && read(run).orElse(MeanCheck.NEW).unjudged().keySet().stream()
+            .allMatch(round -> round > last)) {
       return List.of();
     }
     try {

@@ -1,5 +1,6 @@
 package io.coppice.partner.python;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerEvent;
@@ -54,6 +55,10 @@ public final class ScriptPartner {
             .openRuns(options.fields().path("openRuns").asBoolean())
             .approver(approver)
             .listener(this::print);
+    options.text("keeper").map(Boolean::valueOf).ifPresent(builder::keeper);
+    options
+        .text("quorum")
+        .ifPresent(least -> UserError.reading("quorum=", () -> builder.quorum(least)));
     options.text("proxy").ifPresent(builder::proxy);
     options.text("maxEpsilon").ifPresent(builder::maxEpsilon);
     try (PartnerNode node = builder.start()) {

@@ -82,6 +82,9 @@ public final class TrainerResult {
   /** The run that the owner has named, or the one that continues it after a withdrawal. */
   private Optional<String> wanted;
 
+  /** The run that an earlier process has left, as long as no newer one exists. */
+  private Optional<TrainingPlan> left = Optional.empty();
+
   private boolean hasNamedEarlierRun;
   private Optional<Activity> lookedAt = Optional.empty();
   private long newsSeen = -1;
@@ -165,6 +168,7 @@ public final class TrainerResult {
   }
 
   private boolean isDone(List<TrainingPlan> runs) throws InterruptedException {
+    left = runs.reversed().stream().findFirst().filter(partner.workload::awaits);
     runs.forEach(this::noteRefusal);
     if (outcome.isEmpty()) {
       nameEarlierRun(runs);
@@ -187,11 +191,17 @@ public final class TrainerResult {
         .stream()
             .filter(state -> !state.isOver())
             .forEach(state -> sayOnce(sentence.formatted(state.run().id())));
+    if (needing.isEmpty()
+        && (outcome.isPresent() || left.filter(run -> log.state(run).isOver()).isPresent())) {
+      partner.workload.awaitNothing();
+    }
     return needing.isEmpty();
   }
 
   private boolean isCandidate(TrainingPlan run) {
-    return wanted.map(run.id()::equals).orElseGet(() -> partner.workload.hasJoined(run));
+    return wanted
+        .map(run.id()::equals)
+        .orElseGet(() -> partner.workload.hasJoined(run) || left.equals(Optional.of(run)));
   }
 
   private void noteRefusal(TrainingPlan run) {
@@ -306,6 +316,9 @@ public final class TrainerResult {
       sayOnce(
           "Nobody has published a test of this model, so test it on your own data before you use it.");
     }
+    if (!assessment.isWarning()) {
+      view.outages().summary().ifPresent(this::sayOnce);
+    }
     PruningSavings.summary(view).ifPresent(this::sayOnce);
   }
 
@@ -321,6 +334,9 @@ public final class TrainerResult {
     }
     log.checkNotArchived(run);
     if (!partner.workload.hasJoined(run)) {
+      if (wanted.isEmpty()) {
+        sayOnce("Run %s has ended while you were away.".formatted(run.id()));
+      }
       partner.workload.checkNetwork(run);
       partner.workload.arrange(run);
     }

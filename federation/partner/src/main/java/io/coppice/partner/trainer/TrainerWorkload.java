@@ -31,12 +31,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Adapts a custom {@link Trainer} to the agent, the partner's service that takes part in runs. */
 public final class TrainerWorkload implements Workload {
   private static final Logger LOG = LoggerFactory.getLogger(TrainerWorkload.class);
+
+  private static final String AWAITED = "awaited-run.txt";
 
   private final Trainer trainer;
   private final PartnerHome home;
@@ -92,6 +95,12 @@ public final class TrainerWorkload implements Workload {
           run.id(),
           String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise()));
     }
+    if (run.hasNoiselessQuorum()) {
+      home.write(
+          AWAITED,
+          "The run whose weights your next start gets, if it ends without you.",
+          Stream.of(run.digest()));
+    }
     joined.add(run);
     return new Session(log, run, count, new TrainerWork(run, trainer, samples, count, say));
   }
@@ -112,6 +121,17 @@ public final class TrainerWorkload implements Workload {
   /** Whether the trainer has taken part in a run since this process started. */
   boolean hasJoined(TrainingPlan run) {
     return joined.contains(run);
+  }
+
+  /** Whether the trainer has joined a run that can end without it, and has had no result since. */
+  boolean awaits(TrainingPlan run) {
+    return home.lines(AWAITED).contains(run.digest());
+  }
+
+  void awaitNothing() {
+    if (!home.lines(AWAITED).isEmpty()) {
+      home.write(AWAITED, "");
+    }
   }
 
   private static RefusedException unfit(TrainingPlan run, String why) {

@@ -1,0 +1,174 @@
+package io.coppice.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
+
+import io.coppice.partner.PartnerNode;
+import io.coppice.partner.Question;
+import io.coppice.partner.trainer.Nd4jTrainer;
+import io.coppice.protocol.log.EventLog;
+import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.TrainingPlans;
+import io.coppice.testing.Await;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Two servers without data keep the runs of four devices, which train without noise. */
+@Tag("slow")
+class AbsentPartnersTest extends CoalitionStory {
+
+  private static final List<String> DEVICES = List.of("a", "b", "c", "d");
+  private static final String QUORUM =
+      " --quorum 3 --set agents.deadline=2s --set privacy.patience=2s";
+  private static final int WEIGHTS = 100_000;
+
+  private final Map<String, PartnerNode> nodes = new ConcurrentHashMap<>();
+
+  /** The devices other than d train only this many rounds, until the test raises it. */
+  private volatile int allowedRounds = 2;
+
+  @BeforeEach
+  void startKeepers() throws IOException {
+    startHost();
+    operator.run("invite", "a", "b", "c", "d");
+    operator.run("invite", "--keeper", "east", "west");
+    for (String name : List.of("east-keeper", "west-keeper")) {
+      Machine server = hospital(name, Map.of());
+      joins.put(server, server.start("join", operator.file(name + ".invitation").toString()));
+      joins.get(server).answer("yes", "yes");
+    }
+  }
+
+  @AfterEach
+  void closeNodes() {
+    allowedRounds = Integer.MAX_VALUE;
+    nodes.values().forEach(PartnerNode::close);
+  }
+
+  @Test
+  void aTrainerRefusesThenAgreesAndLeavesTwice() throws Exception {
+    try (var threads = Executors.newCachedThreadPool()) {
+      DEVICES.forEach(
+          name -> {
+            var _ = threads.submit(() -> nodes.put(name, device(name).start()));
+          });
+    }
+    trainer(() -> {}).save(operator.file("net.npz"));
+    assertThat(
+            start(
+                "--run field --rounds 17 --local-steps 1 --batch 50 --model "
+                    + operator.file("net.npz")
+                    + QUORUM))
+        .contains("east-keeper, west-keeper must stay online");
+    EventLog log = openLog();
+    TrainingPlan run = TrainingPlans.find(log, Optional.of("field")).orElseThrow();
+
+    awaitAbsent(
+        "field", "d-agent", "the owner has not agreed to these partners, keepers or quorum");
+    command("run resume field");
+    awaitSubmission(log, run, "a-agent", 0);
+    nodes.get("d").close();
+    nodes.put("d", device("d").quorum("3").start());
+    awaitSubmission(log, run, "d-agent", 2);
+    nodes.get("d").close();
+    allowedRounds = 13;
+    awaitRound("field", 13);
+
+    try (TestProxy proxy = new TestProxy(port, "d:secret")) {
+      nodes.put("d", device("d").proxy("http://d:secret@localhost:" + proxy.port()).start());
+      Await.until(
+          "d is back", () -> !log.state(run).agents().get("d-agent").getMissing(), () -> "");
+      allowedRounds = 14;
+      awaitSubmission(log, run, "d-agent", 14);
+      nodes.get("d").close();
+      assertThat(proxy.bytes())
+          .as("twelve sums, and up to two updates")
+          .isLessThan((long) ((12 * 1.5 + 2 * 2) * WEIGHTS));
+    }
+    allowedRounds = Integer.MAX_VALUE;
+    awaitEnd("field");
+
+    nodes.put("d", device("d").proxy("none").start());
+    float[] returned =
+        assertTimeoutPreemptively(
+            Await.LIMIT, () -> nodes.get("d").awaitParameters(Optional.empty(), (_, _) -> {}));
+    assertThat(returned).isEqualTo(nodes.get("a").awaitParameters("field"));
+    assertThat(command("audit verify field"))
+        .containsPattern("d in \\d+ of 17 \\(rounds .*3 to 1[23], 15 to 16\\)");
+  }
+
+  @Test
+  @Tag("crashes")
+  void aTablesPartnerGetsTheModelAfterTheEnd() throws Exception {
+    List<String> lines = Files.readAllLines(PATIENTS);
+    List<Machine> devices = new ArrayList<>();
+    for (String name : DEVICES) {
+      Machine device = hospital(name, Map.of());
+      write(
+          device.file("patients.csv"),
+          lines.getFirst(),
+          lines.subList(1 + 140 * devices.size(), 141 + 140 * devices.size()));
+      join(device, "patients.csv", "--no-keeper");
+      joins.get(device).answer("yes", "yes"); // to the keepers, and to the quorum
+      devices.add(device);
+    }
+    joins.values().forEach(join -> join.await("Ready."));
+
+    start("--run table --rounds 30 --data " + PATIENTS + QUORUM);
+    assertThat(TrainingPlans.all(openLog()).getFirst().needsAllPartners())
+        .as("the statistics")
+        .isTrue();
+    awaitRound("table", 1);
+    joins.get(devices.getLast()).kill();
+    awaitEnd("table");
+    reboot(devices.getLast());
+
+    for (Machine device : devices) {
+      joins.get(device).await("common model of table");
+      assertThat(joins.get(device).output()).contains("Partners were missing from the sums:");
+    }
+    assertThat(joins.get(devices.getFirst()).output())
+        .contains("(keeper without data)", "Do you accept that others may learn your update?");
+  }
+
+  private static void awaitSubmission(EventLog log, TrainingPlan run, String agent, int round) {
+    Await.until(
+        agent + " submits in round " + round,
+        () ->
+            log.submissions(run, run.since()).stream()
+                .anyMatch(sent -> sent.getAgentId().equals(agent) && sent.getRound() == round),
+        () -> log.state(run).progress().toString());
+  }
+
+  /** The owner of d says no to the quorum, although it trusts the operator. */
+  private PartnerNode.Builder device(String name) {
+    boolean isSteady = !name.equals("d");
+    AtomicInteger rounds = new AtomicInteger();
+    Runnable beforeStep =
+        () -> {
+          int round = rounds.getAndIncrement();
+          Await.until(
+              "the test allows round " + round, () -> !isSteady || round < allowedRounds, () -> "");
+        };
+    return PartnerNode.builder(operator.file(name + ".invitation"), directory.resolve(name))
+        .trainer(trainer(beforeStep))
+        .keeper(false)
+        .trustOperator(true)
+        .approver(question -> Optional.of(isSteady || !(question instanceof Question.Quorum)));
+  }
+
+  private static Nd4jTrainer trainer(Runnable beforeStep) {
+    return VerifyOnceTest.trainer(WEIGHTS, beforeStep);
+  }
+}
