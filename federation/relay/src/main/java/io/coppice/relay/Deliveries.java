@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -122,15 +123,18 @@ record Deliveries(Reads reads, Partner partner, Request request) {
         .toList();
   }
 
-  /** Reads the records of the request's run, and charges for all. */
+  /** Reads the records of the request's run and offsets, and charges for all. */
   private Fetched fetch(Map<Place, Long> from, Duration atMost) throws InterruptedException {
     request.expect(0);
     Fetched all = reads.fetch(partner, from, atMost);
     request.connection().scanned(bytes(all));
     Optional<String> run = request.find("run");
+    Optional<Set<String>> only =
+        request.find("only").map(list -> Set.copyOf(List.of(list.split(","))));
     List<Entry> entries =
         all.entries().stream()
             .filter(entry -> run.isEmpty() || LogKeys.isOfRun(entry.key(), run.get()))
+            .filter(entry -> only.isEmpty() || only.get().contains(String.valueOf(entry.offset())))
             .toList();
     return new Fetched(entries, all.next(), all.lag());
   }

@@ -70,6 +70,7 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/schemas/{topic}                         the id of a schema that the registry has
  *  GET  /v1/offsets?at=rounds-1,masks-1&since=0     offsets
  *  GET  /v1/index?from=rounds-1@17&wait=20&run=a    the next records; large values as digests
+ *                &only=17,25                        leaves out the records at other offsets
  *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   such values, without their first bytes
  *  PUT  /v1/writes/{id}/{part}                      one part of a transaction
  *  POST /v1/writes/{id}?parts=3                     the last part; commits

@@ -4,6 +4,7 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.Topic;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedSet;
 import java.util.function.BiConsumer;
 
 /**
@@ -22,6 +23,21 @@ public interface EvidenceSource extends AutoCloseable {
 
   /** Reads a run's records in a partition from an offset. */
   RecordCursor readFrom(RunDefinition run, Topic topic, int partition, long offset);
+
+  /**
+   * Reads a run's records at some offsets of a partition. It may also return others.
+   *
+   * @param offsets not empty
+   */
+  default RecordCursor readAt(
+      RunDefinition run, Topic topic, int partition, SortedSet<Long> offsets) {
+    return readFrom(run, topic, partition, offsets.first());
+  }
+
+  /** Waits a moment for new records of an open cursor. Returns false if it cannot get any. */
+  default boolean awaitMore(Topic topic, int partition) {
+    return false;
+  }
 
   /** Whether records may still arrive. */
   default boolean mayGrow() {

@@ -11,9 +11,13 @@ import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
@@ -24,6 +28,7 @@ import org.apache.kafka.common.errors.TimeoutException;
 public final class KafkaEvidence implements EvidenceSource {
 
   private static final Duration POLL = Duration.ofMillis(100);
+  private static final Duration PICK = Duration.ofSeconds(1);
 
   /**
    * How long a cursor waits for a silent broker or relay. Kafka's client alone would wait forever.
@@ -116,6 +121,36 @@ public final class KafkaEvidence implements EvidenceSource {
         run, new Place(topic, partition), reader -> reader.followFrom(topic, partition, offset));
   }
 
+  @Override
+  public RecordCursor readAt(
+      RunDefinition run, Topic topic, int partition, SortedSet<Long> offsets) {
+    if (!isShared) {
+      return readFrom(run, topic, partition, offsets.first());
+    }
+    NavigableSet<Long> left = new TreeSet<>(offsets);
+    Queue<Entry> entries = new ArrayDeque<>();
+    return () -> {
+      while (entries.isEmpty() && !left.isEmpty()) {
+        Place place = new Place(topic, partition);
+        common.advance(
+            place,
+            () -> left.isEmpty() ? Long.MAX_VALUE : left.first(),
+            () -> entries.addAll(common.reader.pick(place, left, PICK)));
+        entries.removeIf(entry -> !LogKeys.isOfRun(entry.key(), run.id()));
+      }
+      return Optional.ofNullable(entries.poll()).map(entry -> LogRecord.of(entry, log.serdes()));
+    };
+  }
+
+  @Override
+  public boolean awaitMore(Topic topic, int partition) {
+    if (isShared) {
+      common.reader.resume(topic, partition);
+      common.poll();
+    }
+    return isShared;
+  }
+
   private RecordCursor cursor(RunDefinition run, Place place, Consumer<LogReader> follow) {
     Connection connection = isShared ? common : new Connection(reader(run));
     follow.accept(connection.reader);
@@ -160,19 +195,20 @@ public final class KafkaEvidence implements EvidenceSource {
         if (reader.hasReachedEnd(place.topic(), place.partition())) {
           return Optional.empty();
         }
-        fetch(place);
+        reader.resume(place.topic(), place.partition());
+        advance(place, () -> position(place), this::poll);
       }
     }
 
     /**
-     * Waits for more records. Timeouts and missing permissions do not mean that the log is damaged.
+     * Repeats a read until the offset moves. Timeouts and missing permissions do not mean that the
+     * log is damaged.
      */
-    private void fetch(Place place) {
-      long position = position(place);
+    private void advance(Place place, LongSupplier offset, Runnable attempt) {
+      long position = offset.getAsLong();
       long giveUp = System.nanoTime() + PATIENCE.toNanos();
       try {
-        reader.resume(place.topic(), place.partition());
-        while (position(place) == position) {
+        while (offset.getAsLong() == position) {
           if (reader.isReceiving()) {
             giveUp = System.nanoTime() + PATIENCE.toNanos();
           } else if (System.nanoTime() > giveUp) {
@@ -183,7 +219,7 @@ public final class KafkaEvidence implements EvidenceSource {
                     PATIENCE.toSeconds(),
                     LogRecord.position(place.topic(), place.partition(), position)));
           }
-          reader.poll(POLL).forEach(this::keep);
+          attempt.run();
         }
       } catch (InterruptException
           | TimeoutException
@@ -192,7 +228,7 @@ public final class KafkaEvidence implements EvidenceSource {
         throw e;
       } catch (KafkaException e) {
         throw new UnreadableLogException(
-            new LogPosition(place.topic(), place.partition(), position(place)),
+            new LogPosition(place.topic(), place.partition(), offset.getAsLong()),
             Failures.root(e).getMessage(),
             e);
       }
@@ -205,6 +241,10 @@ public final class KafkaEvidence implements EvidenceSource {
     private void keep(Entry entry) {
       read.get(new Place(entry.topic(), entry.partition())).add(entry);
       reader.pause(entry.topic(), entry.partition());
+    }
+
+    private void poll() {
+      reader.poll(POLL).forEach(this::keep);
     }
 
     private long position(Place place) {

@@ -31,9 +31,17 @@ final class KafkaSource implements RecordSource {
   /** The offsets at which the last fetch ended. A fetch from exactly there needs no seek. */
   private Map<Place, Long> next = Map.of();
 
+  /** Serves {@link #fetchOnly}; null until that is first called. */
+  private KafkaSource frugal;
+
   KafkaSource(ClusterConfig cluster) {
+    this(cluster, Map.of());
+  }
+
+  private KafkaSource(ClusterConfig cluster, Map<String, Object> overrides) {
     this.cluster = cluster;
     Map<String, Object> settings = cluster.reader();
+    settings.putAll(overrides);
     settings.putIfAbsent("metric.reporters", ""); // most readers live for a moment only
     settings.putIfAbsent("enable.metrics.push", false);
     this.consumer =
@@ -124,6 +132,19 @@ final class KafkaSource implements RecordSource {
     return new Fetched(entries, reached, lag);
   }
 
+  /**
+   * Reads one batch at a time. A poll that stops at the batch's last record leaves it in the
+   * client's buffer, which keeps the client from reading ahead.
+   */
+  @Override
+  public Fetched fetchOnly(Place place, List<Long> offsets, Duration atMost) {
+    if (frugal == null) {
+      frugal =
+          new KafkaSource(cluster, Map.of("max.partition.fetch.bytes", 1, "max.poll.records", 1));
+    }
+    return frugal.fetch(Map.of(place, offsets.getFirst()), atMost);
+  }
+
   /** Polls the consumer. Skips the deleted start of a partition, which held only archived runs. */
   private ConsumerRecords<String, byte[]> poll(Duration atMost) {
     try {
@@ -157,5 +178,8 @@ final class KafkaSource implements RecordSource {
   @Override
   public void close() {
     consumer.close();
+    if (frugal != null) {
+      frugal.close();
+    }
   }
 }

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -213,6 +214,23 @@ public final class LogReader implements AutoCloseable {
     lag = fetched.lag();
     fetched.entries().forEach(observer);
     return fetched.entries();
+  }
+
+  /**
+   * Reads some of the records at these offsets, and removes the offsets that it has passed. Those
+   * beyond the end of the log are removed, too.
+   */
+  List<Entry> pick(Place place, NavigableSet<Long> offsets, Duration atMost) {
+    RecordSource.Fetched fetched = source.fetchOnly(place, List.copyOf(offsets), atMost);
+    fetched.entries().forEach(observer);
+    List<Entry> wanted =
+        fetched.entries().stream().filter(entry -> offsets.contains(entry.offset())).toList();
+    Set<Long> passed = offsets.headSet(fetched.next().get(place));
+    (passed.isEmpty()
+            ? offsets.tailSet(source.offsets(List.of(place), RecordSource.END).get(place))
+            : passed)
+        .clear();
+    return wanted;
   }
 
   @Override

@@ -73,6 +73,15 @@ public interface RecordSource extends AutoCloseable {
    */
   Fetched fetch(Map<Place, Long> from, Duration atMost);
 
+  /**
+   * Like {@link #fetch} from the first of some offsets, but may leave out the records between them.
+   *
+   * @param offsets in ascending order; not empty
+   */
+  default Fetched fetchOnly(Place place, List<Long> offsets, Duration atMost) {
+    return fetch(Map.of(place, offsets.getFirst()), atMost);
+  }
+
   @Override
   void close();
 }

@@ -75,6 +75,13 @@ public final class TransactionalWriter implements AutoCloseable {
   /** Adds a record to the transaction, in a shard's partition of a topic. */
   public <T extends SpecificRecord> void sendByShard(
       RunDefinition run, Topic topic, RecordSerde<T> serde, String key, int shard, T record) {
+    if (run.isPrivate()
+        && topic == Topic.UPDATES
+        && !cluster.isRelayed()
+        && shard > 0
+        && shard % partitions(topic) == 0) {
+      flush(); // brokers deliver whole batches, and a keeper wants only its own shards
+    }
     send(topic, run.partitionOf(shard, partitions(topic)), serde, key, record);
   }
 

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -73,7 +74,7 @@ final class RelaySource implements RecordSource {
     Map<Place, Map<String, Long>> byKey = new HashMap<>();
     Map<Place, Long> next = new HashMap<>(starts);
     while (places.stream().anyMatch(place -> next.get(place) < ends.get(place))) {
-      Fetched index = index(next, 1).fetched();
+      Fetched index = index(next, 1, "").fetched();
       for (LogReader.Entry entry : index.entries()) {
         if (entry.offset() < ends.get(Place.of(entry))) {
           byKey
@@ -94,10 +95,32 @@ final class RelaySource implements RecordSource {
 
   @Override
   public Fetched fetch(Map<Place, Long> from, Duration atMost) {
+    return await(from, () -> poll(from), atMost);
+  }
+
+  /** Waits for the whole download, however long it takes. */
+  @Override
+  public Fetched fetchOnly(Place place, List<Long> offsets, Duration atMost) {
+    Map<Place, Long> from = Map.of(place, offsets.getFirst());
+    List<Long> some = offsets.subList(0, Math.min(offsets.size(), Wire.MAX_VALUES));
+    String only = some.stream().map(String::valueOf).collect(Collectors.joining(",", "&only=", ""));
+    cancel();
+    try {
+      Fetched found =
+          await(
+              from, () -> complete(index(from, 1, only), from), Duration.ofMillis(Long.MAX_VALUE));
+      long next = Math.min(found.next().getOrDefault(place, 0L), some.getLast() + 1);
+      return new Fetched(found.entries(), Map.of(place, next), found.lag());
+    } finally {
+      isReceiving = false;
+    }
+  }
+
+  private Fetched await(Map<Place, Long> from, Callable<Fetched> request, Duration atMost) {
     if (open == null || !from.equals(asked)) {
       cancel();
       asked = from;
-      open = new FutureTask<>(() -> poll(from));
+      open = new FutureTask<>(request);
       Thread.ofVirtual().name("relay-poll").start(open);
     }
     try {
@@ -123,7 +146,7 @@ final class RelaySource implements RecordSource {
     long start = System.nanoTime();
     CountDownLatch calm = relay.calm();
     try {
-      Wire.Index index = index(from, wait);
+      Wire.Index index = index(from, wait, "");
       isReceiving = !index.named().isEmpty();
       boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
       // Between runs, only readers of runs and rounds remain. They wait for news instead of
@@ -134,15 +157,20 @@ final class RelaySource implements RecordSource {
           && System.nanoTime() - start > TimeUnit.SECONDS.toNanos(wait - 1)) {
         var _ = calm.await(MAX_CALM_MINUTES, TimeUnit.MINUTES);
       }
-      return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
+      return complete(index, from);
     } finally {
       isReceiving = false;
     }
   }
 
-  private Wire.Index index(Map<Place, Long> from, int wait) {
+  private Fetched complete(Wire.Index index, Map<Place, Long> from) throws InterruptedException {
+    return relay.downloads().complete(index).orElse(new Fetched(List.of(), from, 1));
+  }
+
+  private Wire.Index index(Map<Place, Long> from, int wait, String filter) {
     String run = runId.map(id -> "&run=" + id).orElse("");
-    Request request = Request.get("/v1/index?from=" + Wire.text(from) + "&wait=" + wait + run);
+    Request request =
+        Request.get("/v1/index?from=" + Wire.text(from) + "&wait=" + wait + run + filter);
     var answer =
         relay.client().download(request.waiting(Duration.ofSeconds(wait)), _ -> isReceiving = true);
     return Wire.index(answer.body(), answer.isWhole(), from);
