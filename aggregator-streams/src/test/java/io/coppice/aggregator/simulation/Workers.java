@@ -185,7 +185,7 @@ final class Workers {
 
   private Work keeper(String name, EventLog events) {
     Terms terms = Terms.TRIAL.with(Terms.Listed.of(partners.known(), 3, List.of()));
-    var identity = new KeeperIdentity(name, partners.key(name), ConsentPolicy.of(terms), true);
+    var identity = new KeeperIdentity(name, partners.key(name), ConsentPolicy.of(terms));
     return KeeperWork.of(
         events,
         run,

@@ -23,7 +23,9 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.DoubleAdder;
+import java.util.function.BiFunction;
 import java.util.function.DoubleConsumer;
+import java.util.function.Predicate;
 
 /** Recomputes the aggregates of a run, round by round and all partitions in parallel. */
 final class AggregateVerifier implements AutoCloseable {
@@ -38,13 +40,7 @@ final class AggregateVerifier implements AutoCloseable {
    * @param voided aggregates that are zero because their sum was out of range
    */
   record Aggregates(
-      List<AggregateShard> shards, long updateBytes, List<OptionalLong> firstOffsets, int voided) {
-
-    /** The digest that the next round's ledger entry must name. */
-    ByteBuffer digest() {
-      return ContentDigest.ofAll(shards.stream().map(AggregateShard::getDigest).toList());
-    }
-  }
+      List<AggregateShard> shards, long updateBytes, List<OptionalLong> firstOffsets, int voided) {}
 
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
@@ -73,12 +69,41 @@ final class AggregateVerifier implements AutoCloseable {
    */
   Aggregates verify(RoundEvidence round, boolean sumsAgain, DoubleConsumer progress)
       throws InterruptedException {
+    return inAll((partition, done) -> partition.verify(round, sumsAgain, done), progress);
+  }
+
+  /**
+   * Recomputes some aggregates of a round that {@link #verify} has just taken on trust.
+   *
+   * @return how many of them are zero because their sum was out of range
+   */
+  int recompute(RoundEvidence round, Predicate<AggregateShard> chosen, DoubleConsumer progress)
+      throws InterruptedException {
+    return inAll((partition, done) -> partition.recompute(round, chosen, done), progress).voided();
+  }
+
+  /** The aggregates of the round that was read last: deltas in order, then uploads in order. */
+  List<AggregateShard> shards() {
+    return partitions.stream()
+        .flatMap(partition -> partition.shards().stream())
+        .sorted(
+            Comparator.comparing(AggregateShard::getKind).thenComparing(AggregateShard::getShard))
+        .toList();
+  }
+
+  /** The digest of the {@link #shards}, which the next round's ledger entry must name. */
+  ByteBuffer digest() {
+    return ContentDigest.ofAll(shards().stream().map(AggregateShard::getDigest).toList());
+  }
+
+  private Aggregates inAll(
+      BiFunction<PartitionVerifier, DoubleConsumer, PartitionVerifier.Part> check,
+      DoubleConsumer progress)
+      throws InterruptedException {
     DoubleAdder summed = new DoubleAdder();
     List<Future<PartitionVerifier.Part>> running =
-        partitions.stream()
-            .map(p -> pool.submit(() -> p.verify(round, sumsAgain, summed::add)))
-            .toList();
-    List<AggregateShard> shards = new ArrayList<>();
+        partitions.stream().map(p -> pool.submit(() -> check.apply(p, summed::add))).toList();
+
     List<OptionalLong> firstOffsets = new ArrayList<>();
     long bytes = 0;
     int voided = 0;
@@ -87,7 +112,7 @@ final class AggregateVerifier implements AutoCloseable {
       try {
         PartitionVerifier.Part done =
             await(part, () -> progress.accept(summed.sum() / partitions.size()));
-        shards.addAll(done.aggregates());
+
         firstOffsets.add(done.firstOffset());
         bytes += done.updateBytes();
         voided += done.voided();
@@ -98,9 +123,7 @@ final class AggregateVerifier implements AutoCloseable {
     if (failure != null) {
       throw failure;
     }
-    shards.sort(
-        Comparator.comparing(AggregateShard::getKind).thenComparing(AggregateShard::getShard));
-    return new Aggregates(shards, bytes, firstOffsets, voided);
+    return new Aggregates(shards(), bytes, firstOffsets, voided);
   }
 
   private static <T> T await(Future<T> result, Runnable meanwhile)

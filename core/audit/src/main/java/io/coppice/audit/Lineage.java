@@ -42,6 +42,10 @@ public final class Lineage {
   public enum Updates {
     ALL,
     /**
+     * Only those of shards that lack a valid {@link Receipt}. In an open run, that is all of them.
+     */
+    UNSIGNED,
+    /**
      * Only the updates whose result no keeper has confirmed. Keepers verify and sign the model that
      * each round starts from, so only the last closed round is unconfirmed. In an open run, that is
      * all of them.
@@ -71,7 +75,8 @@ public final class Lineage {
       return untrusted;
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return check(evidence, run, earlier, Updates.ALL, 1, store).map(why -> sentence(run, why));
+      return check(evidence, run, earlier, Updates.UNSIGNED, 1, store)
+          .map(why -> sentence(run, why));
     } catch (Violation found) {
       return Optional.of(found.what());
     }
@@ -280,7 +285,8 @@ public final class Lineage {
       VerifiedModels store)
       throws InterruptedException {
     boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
-    boolean isConfirmed = relies && closed(source, run, round + 1).isPresent();
+    boolean usesReceipts = updates == Updates.UNSIGNED && run.isPrivate();
+    boolean isConfirmed = (relies || usesReceipts) && closed(source, run, round + 1).isPresent();
     boolean trustsOperator = updates == Updates.LAST && !run.isPrivate();
     // A run that may lack keepers can drop a round, which none of them signs.
     boolean mayTrust = trustsOperator || (relies && !run.mayLackKeepers());
@@ -291,6 +297,10 @@ public final class Lineage {
       try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
         if (mayTrust) {
           pass.trustSumsBefore(sumsLast ? round : Integer.MAX_VALUE);
+        }
+        if (usesReceipts) {
+          pass.useReceipts(Optional.empty());
+          pass.expectReceiptsOf(isConfirmed ? -1 : round);
         }
         pass.resume(store, past);
         Replay replay =

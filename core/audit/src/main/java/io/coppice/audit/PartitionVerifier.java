@@ -28,8 +28,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.DoubleConsumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Recomputes the aggregates of one partition, round by round. Each aggregate names the updates in
@@ -41,14 +44,12 @@ final class PartitionVerifier implements AutoCloseable {
   /**
    * A round's records in the partition.
    *
-   * @param aggregates shards by kind and index
    * @param updateBytes bytes of the updates that were summed
    * @param firstOffset offset of the round's first record in topic aggregates; empty if there is
    *     none here
    * @param voided aggregates that are zero because their sum was out of range
    */
-  record Part(
-      List<AggregateShard> aggregates, long updateBytes, OptionalLong firstOffset, int voided) {}
+  record Part(long updateBytes, OptionalLong firstOffset, int voided) {}
 
   private final EvidenceSource source;
   private final TrainingPlan run;
@@ -66,12 +67,15 @@ final class PartitionVerifier implements AutoCloseable {
 
   private final Map<String, Double> squares = new HashMap<>();
 
-  /** An aggregate that is being recomputed. */
-  private record Recomputed(
-      LogRecord record, AggregateShard aggregate, List<Contribution> contributions, ShardSum sum) {}
+  /** The aggregates of the round that was read last. */
+  private final List<Claim> claims = new ArrayList<>();
+
+  /** An aggregate, and the updates that it is said to contain. */
+  private record Claim(
+      LogRecord record, AggregateShard aggregate, List<Contribution> contributions) {}
 
   /** An update and the aggregate that contains it. */
-  private record Summand(Recomputed into, Contribution contribution) {}
+  private record Summand(Claim into, ShardSum sum, Contribution contribution) {}
 
   PartitionVerifier(EvidenceSource source, TrainingPlan run, int partition) {
     this.source = source;
@@ -90,20 +94,34 @@ final class PartitionVerifier implements AutoCloseable {
    */
   Part verify(RoundEvidence round, boolean sumsAgain, DoubleConsumer progress) {
     squares.clear();
-    List<Recomputed> found = read(Topic.AGGREGATES, ShardKind.DELTA, round);
-    OptionalLong firstOffset = found.stream().mapToLong(f -> f.record.offset()).findFirst();
-    found.addAll(read(Topic.IMPORTANCE, ShardKind.IMPORTANCE, round));
-    List<AggregateShard> shards = found.stream().map(f -> f.aggregate).toList();
-    if (!sumsAgain) {
-      fromStart = false;
-      return new Part(shards, 0, firstOffset, 0);
+    claims.clear();
+    claims.addAll(read(Topic.AGGREGATES, ShardKind.DELTA, round));
+    claims.addAll(read(Topic.IMPORTANCE, ShardKind.IMPORTANCE, round));
+    fromStart &= sumsAgain;
+    return sum(round, _ -> sumsAgain, offsets -> stream(offsets.first()), progress);
+  }
+
+  /**
+   * Recomputes some aggregates of the round that was read last, and downloads only their updates.
+   */
+  Part recompute(RoundEvidence round, Predicate<AggregateShard> chosen, DoubleConsumer progress) {
+    try {
+      return sum(
+          round,
+          chosen,
+          offsets ->
+              cursors.computeIfAbsent(
+                  Topic.UPDATES,
+                  topic -> new PeekingCursor(source.readAt(run, topic, partition, offsets))),
+          progress);
+    } finally {
+      Optional.ofNullable(cursors.remove(Topic.UPDATES)).ifPresent(PeekingCursor::close);
     }
-    long bytes = sum(round, found, progress);
-    for (Recomputed aggregate : found) {
-      compare(round, aggregate);
-    }
-    int voided = (int) found.stream().filter(f -> f.sum.isVoid(round.closed())).count();
-    return new Part(shards, bytes, firstOffset, voided);
+  }
+
+  /** The aggregates of the round that was read last. */
+  List<AggregateShard> shards() {
+    return claims.stream().map(Claim::aggregate).toList();
   }
 
   /**
@@ -155,8 +173,8 @@ final class PartitionVerifier implements AutoCloseable {
 
   // Aggregates
 
-  private List<Recomputed> read(Topic topic, ShardKind kind, RoundEvidence round) {
-    List<Recomputed> found = new ArrayList<>();
+  private List<Claim> read(Topic topic, ShardKind kind, RoundEvidence round) {
+    List<Claim> found = new ArrayList<>();
     int count = own.count(run.shards(kind).count(round.shape().values(kind)));
     for (int i = 0; i < count; i++) {
       Optional<LogRecord> next = cursor(topic).peek();
@@ -172,8 +190,7 @@ final class PartitionVerifier implements AutoCloseable {
       AggregateShard aggregate = PeekingCursor.value(next.get(), AggregateShard.class);
       check(next.get(), aggregate, kind, own.get(i), round);
       List<Contribution> contributions = contributions(next.get(), aggregate, round);
-      ShardSum sum = ShardSum.of(kind, aggregate.getValueCount(), run.encoding(kind, own.get(i)));
-      found.add(new Recomputed(next.get(), aggregate, contributions, sum));
+      found.add(new Claim(next.get(), aggregate, contributions));
       cursor(topic).next();
       positions.put(topic, next.get().offset() + 1);
     }
@@ -250,11 +267,25 @@ final class PartitionVerifier implements AutoCloseable {
 
   // Updates
 
-  private long sum(RoundEvidence round, List<Recomputed> found, DoubleConsumer progress) {
+  private Part sum(
+      RoundEvidence round,
+      Predicate<AggregateShard> chosen,
+      Function<SortedSet<Long>, PeekingCursor> updates,
+      DoubleConsumer progress) {
+    List<Claim> found = claims.stream().filter(claim -> chosen.test(claim.aggregate)).toList();
+    List<ShardSum> sums = new ArrayList<>();
     TreeMap<Long, Summand> wanted = new TreeMap<>();
-    for (Recomputed aggregate : found) {
+    for (Claim aggregate : found) {
+      AggregateShard shard = aggregate.aggregate;
+      sums.add(
+          ShardSum.of(
+              shard.getKind(),
+              shard.getValueCount(),
+              run.encoding(shard.getKind(), shard.getShard())));
       for (Contribution contribution : aggregate.contributions) {
-        if (wanted.put(contribution.getOffset(), new Summand(aggregate, contribution)) != null) {
+        if (wanted.put(
+                contribution.getOffset(), new Summand(aggregate, sums.getLast(), contribution))
+            != null) {
           throw Violation.at(
               aggregate.record,
               "contributions",
@@ -265,20 +296,35 @@ final class PartitionVerifier implements AutoCloseable {
 
     long bytes = 0;
     for (Summand summand : wanted.values()) {
-      bytes += add(update(summand), summand, round);
+      bytes += add(update(summand, updates.apply(wanted.navigableKeySet())), summand, round);
       progress.accept(1.0 / wanted.size());
     }
-    return bytes;
+    for (int i = 0; i < found.size(); i++) {
+      compare(round, found.get(i), sums.get(i));
+    }
+    OptionalLong firstOffset =
+        claims.stream()
+            .map(Claim::record)
+            .filter(record -> record.topic() == Topic.AGGREGATES)
+            .mapToLong(LogRecord::offset)
+            .findFirst();
+    int voided = (int) sums.stream().filter(sum -> sum.isVoid(round.closed())).count();
+    return new Part(bytes, firstOffset, voided);
   }
 
-  private LogRecord update(Summand summand) {
-    long offset = summand.contribution().getOffset();
+  /** The cursor over all updates, which reads ahead, and stays open between rounds. */
+  private PeekingCursor stream(long offset) {
     if (!fromStart) {
       cursors.computeIfAbsent(
           Topic.UPDATES,
           topic -> new PeekingCursor(source.readFrom(run, topic, partition, offset)));
     }
-    Optional<LogRecord> update = cursor(Topic.UPDATES).nextAt(offset);
+    return cursor(Topic.UPDATES);
+  }
+
+  private LogRecord update(Summand summand, PeekingCursor updates) {
+    long offset = summand.contribution().getOffset();
+    Optional<LogRecord> update = updates.nextAt(offset);
     if (update.isEmpty()) {
       String what =
           "The record is missing, but " + summand.into().record.position() + " contains it.";
@@ -331,7 +377,7 @@ final class PartitionVerifier implements AutoCloseable {
           "Value " + i + " is " + values.value(i) + "; such an update must not be counted.");
     }
     double factor = Outliers.factor(round.closed(), aggregate.getKind(), agentId);
-    summand.into().sum.add(values, factor * submission.getWeight());
+    summand.sum().add(values, factor * submission.getWeight());
     if (aggregate.getKind() == ShardKind.DELTA) {
       squares.merge(agentId, values.squares(), Double::sum);
     }
@@ -364,13 +410,12 @@ final class PartitionVerifier implements AutoCloseable {
     return null;
   }
 
-  private static void compare(RoundEvidence round, Recomputed recomputed) {
-    AggregateShard aggregate = recomputed.aggregate;
-    int differs =
-        recomputed.sum.result(round.closed(), aggregate.getShard()).mismatch(aggregate.getValues());
+  private static void compare(RoundEvidence round, Claim claim, ShardSum sum) {
+    AggregateShard aggregate = claim.aggregate;
+    int differs = sum.result(round.closed(), aggregate.getShard()).mismatch(aggregate.getValues());
     if (differs >= 0) {
       throw Violation.at(
-          recomputed.record,
+          claim.record,
           "values",
           "The values are not the sum of the contributions, from byte %d on.",
           differs);

@@ -1,6 +1,7 @@
 package io.coppice.audit;
 
 import io.coppice.common.Failures;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
@@ -24,7 +25,7 @@ final class PeekingCursor implements AutoCloseable {
   }
 
   /** Reads a topic that keeps all records of a run in one partition. */
-  static PeekingCursor ofRun(EvidenceSource source, TrainingPlan run, Topic topic) {
+  static PeekingCursor ofRun(EvidenceSource source, RunDefinition run, Topic topic) {
     int partition = LogKeys.runPartition(run.id(), source.partitions(topic));
     return new PeekingCursor(source.read(run, topic, partition));
   }

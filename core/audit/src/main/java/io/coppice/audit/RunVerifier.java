@@ -209,6 +209,9 @@ public final class RunVerifier {
     /** The first round whose sums are recomputed. Earlier sums are taken on trust. */
     private int summedFrom = Integer.MIN_VALUE;
 
+    /** Null if receipts are ignored. */
+    private SharedCheck shared;
+
     /**
      * @param partitions of the checkpoints; empty to verify none
      */
@@ -337,6 +340,33 @@ public final class RunVerifier {
       summedFrom = round;
     }
 
+    /** Accepts sums by their receipts, if the run has any. Call it before anything is verified. */
+    void useReceipts(Optional<LiveVerifier.Keeper> own) {
+      if (run.hasReceipts()) {
+        shared = new SharedCheck(source, run, sums, own);
+      }
+    }
+
+    /** See {@link SharedCheck#expectReceiptsOf}. */
+    void expectReceiptsOf(int round) {
+      if (shared != null) {
+        shared.expectReceiptsOf(round);
+      }
+    }
+
+    /**
+     * Signs for the keeper's own shards of a round, unless that round is verified. It needs neither
+     * other receipts nor the next mask. This ends the pass.
+     */
+    void signOwnShards(int number) throws InterruptedException {
+      verifyBefore(number);
+      if (lastRound < number) {
+        RoundEvidence evidence = evidence(nextRound());
+        sums.verify(evidence, /* sumsAgain= */ false, progress);
+        shared.signOwnShards(evidence, progress);
+      }
+    }
+
     Optional<long[]> lastSum() {
       return Optional.ofNullable(lastSum);
     }
@@ -379,7 +409,8 @@ public final class RunVerifier {
       pending = Optional.of(missing.getMessage());
     }
 
-    private void verify(ClosedRound round) throws InterruptedException {
+    /** Checks all of a round that comes before its aggregates. */
+    private RoundEvidence evidence(ClosedRound round) {
       RoundClosed closed = round.closed();
       if (masks.published() == null) {
         begin();
@@ -391,11 +422,18 @@ public final class RunVerifier {
         throw round.violation("deltaShards", "The numbers of shards do not fit the mask.");
       }
       Map<String, UpdateSubmitted> contributed = contributions(round);
+      checkStarts(round, contributed);
+      return RoundEvidence.of(round, shape, contributed);
+    }
+
+    private void verify(ClosedRound round) throws InterruptedException {
+      RoundClosed closed = round.closed();
+      RoundEvidence evidence = evidence(round);
+      Map<String, UpdateSubmitted> contributed = evidence.submissions();
       double density = masks.published().getDensity();
       int decidedBefore = masksDecided;
       long shardsBefore = checkpointShards;
-      checkStarts(round, contributed);
-      Aggregates summed = aggregates(round, RoundEvidence.of(round, shape, contributed));
+      Aggregates summed = aggregates(round, evidence);
       if (run.hasDifferentialPrivacy() && voided == 0 && closed.getDropped() == null) {
         noise.add(run, closed, summed.shards());
       }
@@ -417,15 +455,20 @@ public final class RunVerifier {
       return submissions.verify(round, new Admission(run, masks.published(), round.round()));
     }
 
-    /** Reads a round's aggregates, and recomputes them unless they are known or trusted. */
+    /** Reads a round's aggregates, and checks their sums unless they are known or trusted. */
     private Aggregates aggregates(ClosedRound round, RoundEvidence evidence)
         throws InterruptedException {
       ByteBuffer known = summedBefore.get(round.closed().getDigest());
-      boolean sumsAgain = known == null && round.round() >= summedFrom;
-      Aggregates found = sums.verify(evidence, sumsAgain, progress);
-      aggregatesDigest = found.digest();
-      voided = sumsAgain ? found.voided() : -1;
-      if (sumsAgain) {
+      boolean checks = known == null && round.round() >= summedFrom;
+      Aggregates found;
+      try {
+        found = sums.verify(evidence, checks && shared == null, progress);
+        voided = !checks ? -1 : shared == null ? found.voided() : shared.check(evidence, progress);
+      } catch (Violation wrong) {
+        throw Receipt.blame(wrong, source, run, round.closed(), sums.digest());
+      }
+      aggregatesDigest = sums.digest();
+      if (checks) {
         sums.checkFactors(round);
       } else if (known == null) {
         hasTrusted = true;
@@ -626,6 +669,9 @@ public final class RunVerifier {
       submissions.close();
       masks.close();
       sums.close();
+      if (shared != null) {
+        shared.close();
+      }
       checkpoints.close();
     }
   }

@@ -79,7 +79,8 @@ public final class VerifiedModels {
   /**
    * What earlier passes have verified of the present ledger.
    *
-   * @param summed the digests of aggregates that were recomputed, by their round's digest
+   * @param summed the digests of aggregates that were recomputed or had receipts, by their round's
+   *     digest
    * @param snapshot the newest model from which the pass can resume
    */
   record Past(Map<ByteBuffer, ByteBuffer> summed, Optional<Snapshot> snapshot) {

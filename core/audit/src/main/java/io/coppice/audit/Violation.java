@@ -144,6 +144,18 @@ public final class Violation extends RuntimeException {
     return place(topic, partition, offset, field);
   }
 
+  /** The aggregate whose updates are genuine but have another sum; empty for other violations. */
+  Optional<AggregateShard> wrongSum() {
+    return value instanceof AggregateShard shard && field.equals("values")
+        ? Optional.of(shard)
+        : Optional.empty();
+  }
+
+  /** The same violation with a further sentence. */
+  Violation adding(String sentence) {
+    return new Violation(topic, partition, offset, value, field, what + " " + sentence, this);
+  }
+
   /** The topic of the wrong or missing record. */
   public Topic topic() {
     return topic;

@@ -50,7 +50,7 @@ public final class VerifiedLinks {
 
   /**
    * Whether this partner has recorded that {@code run} starts from the model of {@code earlier}.
-   * That check used the mode {@link Lineage.Updates#UNCONFIRMED}.
+   * That check used the mode {@link Lineage.Updates#UNSIGNED}.
    */
   public static boolean isStored(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
     return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
@@ -83,8 +83,7 @@ public final class VerifiedLinks {
   private Verdict check(EventLog log, TrainingPlan run, TrainingPlan earlier)
       throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      return Lineage.check(evidence, run, earlier, Lineage.Updates.UNCONFIRMED, 1, models())
-              .isEmpty()
+      return Lineage.check(evidence, run, earlier, Lineage.Updates.UNSIGNED, 1, models()).isEmpty()
           ? Verdict.HOLDS
           : Verdict.GAP;
     } catch (Violation _) {

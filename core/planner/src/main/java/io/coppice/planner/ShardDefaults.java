@@ -3,10 +3,12 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.Privacy;
+import java.util.Objects;
 
 /**
  * Splits the updates of a small network into several blocks ("shards"), so that several aggregators
- * can sum them in parallel.
+ * can sum them in parallel, and keepers can divide their checking evenly.
  */
 final class ShardDefaults {
 
@@ -33,6 +35,11 @@ final class ShardDefaults {
 
   private static final int MIN_AGENTS = 5;
 
+  private static final int SHARDS_PER_KEEPER = 3;
+
+  /** Initial weights and checkpoints are cut alike, even if the updates are sparse. */
+  private static final int MAX_SHARDS_OF_MODEL = 128;
+
   private ShardDefaults() {}
 
   static void choose(RunDraft draft) {
@@ -45,20 +52,50 @@ final class ShardDefaults {
     } catch (IllegalArgumentException _) {
       return; // the validator will say what is wrong with the network
     }
+    int forAggregators = forAggregators(draft, run);
+    int values = Math.min(forAggregators, forKeepers(run));
+    if (values < run.shards().valuesPerShard()) {
+      draft.choose(
+          SHARD_VALUES,
+          values,
+          values == forAggregators
+              ? "several aggregators can share the sums of a round"
+              : "the keepers share the checking of a round");
+    }
+  }
+
+  private static int forKeepers(TrainingPlan run) {
+    Privacy privacy = run.definition().getPrivacy();
+    if (!run.hasReceipts() || run.hasExactSums() || privacy.getKeepers() == null) {
+      return Integer.MAX_VALUE;
+    }
+    int size = run.layout().size();
+    double density =
+        Objects.requireNonNullElse(run.definition().getPruning().getTargetDensity(), 1.0);
+    int active = (int) (density * size);
+    int shards = Math.min(active / MIN_VALUES, SHARDS_PER_KEEPER * run.keepers().size());
+    return Math.max(valuesOf(active, shards), valuesOf(size, MAX_SHARDS_OF_MODEL));
+  }
+
+  /** The values per shard that cut a vector into so many; no limit for fewer than two. */
+  private static int valuesOf(int length, int shards) {
+    return shards > 1
+        ? Math.ceilDiv(length, shards * BLOCK_VALUES) * BLOCK_VALUES
+        : Integer.MAX_VALUE;
+  }
+
+  private static int forAggregators(RunDraft draft, TrainingPlan run) {
     // Small federations on one host have a single aggregator, so more shards would only add
     // traffic.
     boolean isCluster =
         draft.facts().members().isEmpty()
             && run.definition().getParticipation().getExpectedAgents() >= MIN_AGENTS;
     if (run.hasExactSums() || !(isCluster || run.isLarge())) {
-      return;
+      return Integer.MAX_VALUE;
     }
     int shards =
         Math.clamp(
             run.layout().size() / MIN_VALUES, 1, run.isLarge() ? SHARDS_OF_LARGE_RUNS : SHARDS);
-    int values = Math.ceilDiv(run.layout().size(), shards * BLOCK_VALUES) * BLOCK_VALUES;
-    if (shards > 1 && values < run.shards().valuesPerShard()) {
-      draft.choose(SHARD_VALUES, values, "several aggregators can share the sums of a round");
-    }
+    return valuesOf(run.layout().size(), shards);
   }
 }

@@ -86,13 +86,14 @@ public record RoundTraffic(
   }
 
   /**
-   * What a keeper reads to check the sums: all updates except the two that its own partner has
-   * sent, as agent and as keeper.
+   * What a keeper reads to check its share of the sums, on average: the updates except the two that
+   * its own partner has sent, as agent and as keeper.
    *
-   * @param senders the number of agents and keepers
+   * @param agents the number of agents that send an update
    */
-  public double readByKeeper(double senders) {
-    return (senders - 2) * update();
+  public double readByKeeper(TrainingPlan run, double agents) {
+    int keepers = run.keepers().size();
+    return (agents + keepers - 2) * update() / (run.hasReceipts() ? keepers : 1);
   }
 
   /** Returns this traffic, plus so many times another. */

@@ -185,6 +185,14 @@ public final class TrainingPlan extends RunDefinition {
         || (isPrivate() && definition().getPrivacy().getValidationRounds() > 0);
   }
 
+  /**
+   * Whether the keepers divide the checking of sums, and sign receipts. Statistics are small, and
+   * decide how data are read, so each of their readers recomputes them.
+   */
+  public boolean hasReceipts() {
+    return isPrivate() && algorithm().trainsNetwork();
+  }
+
   /** Whether the run trains on rows, windows, signals or images. */
   public DataKind dataKind() {
     return dataKind(definition());

@@ -3,7 +3,6 @@ package io.coppice.host;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
-import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
@@ -110,11 +109,10 @@ final class CostForecast {
         Diagnostic.info(
             "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
     pruningHint().ifPresent(lines::add);
-    if (run.keepers().size() > DefinitionRules.MIN_KEEPERS) {
+    if (run.isPrivate() && run.allPartnersKeep()) {
       lines.add(
           Diagnostic.info(
-              "Fewer than the run's %d keepers save both, too: --set privacy.keepers=NAME,NAME. The other partners must then agree to trust these keepers, who could read their updates if they all colluded.",
-              run.keepers().size()));
+              "A partner on a thin link can decline its keeper with 'coppice join --no-keeper'. It must then trust the other keepers, who download more."));
     }
     return lines;
   }

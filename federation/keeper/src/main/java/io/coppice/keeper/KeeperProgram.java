@@ -48,9 +48,6 @@ public final class KeeperProgram extends Program {
   @Option(names = "--directory", paramLabel = "DIR", defaultValue = "keeper")
   private Path directory;
 
-  @Option(names = "--verify", paramLabel = "true|false", arity = "1", defaultValue = "true")
-  private boolean verify;
-
   @Mixin private DefinitionOption consent;
 
   private KeeperIdentity identity;
@@ -80,7 +77,7 @@ public final class KeeperProgram extends Program {
     PartnerHome home = new PartnerHome(partner, directory, keyFile);
     identity =
         new KeeperIdentity(
-            partner, key, ConsentPolicy.of(terms, Optional.of(home), Optional.empty()), verify);
+            partner, key, ConsentPolicy.of(terms, Optional.of(home), Optional.empty()));
   }
 
   /** With two memories, two keepers could publish two sums of a round. */

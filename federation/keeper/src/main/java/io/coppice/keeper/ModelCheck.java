@@ -1,31 +1,26 @@
 package io.coppice.keeper;
 
 import io.coppice.audit.LiveVerifier;
-import io.coppice.audit.VerifiedModels;
-import io.coppice.protocol.log.EventLog;
-import io.coppice.protocol.privacy.StartModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ModelFold;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /** Finds the model that agents must have started from, and verifies the log that leads to it. */
-final class ModelCheck implements AutoCloseable {
+final class ModelCheck {
 
   private final TrainingPlan run;
   private final ModelFold fold;
 
-  /** Null if the keeper takes the model as it is in the log. */
   private final LiveVerifier verifier;
 
   /** The log is verified up to the start of this round. */
   private int verifiedBefore = Integer.MIN_VALUE;
 
-  ModelCheck(
-      EventLog log, TrainingPlan run, ModelFold fold, boolean verifies, VerifiedModels store) {
+  ModelCheck(TrainingPlan run, ModelFold fold, LiveVerifier verifier) {
     this.run = run;
     this.fold = fold;
-    this.verifier = verifies ? new LiveVerifier(log, run, store, /* sumsAgain= */ true) : null;
+    this.verifier = verifier;
   }
 
   /** Whether the log has the aggregates and the mask that a round starts from. */
@@ -38,33 +33,24 @@ final class ModelCheck implements AutoCloseable {
   /**
    * Verifies the new rounds before one, if their last record is there. Returns the first violation.
    */
-  Optional<String> verifyBefore(int round) throws InterruptedException {
-    if (verifier == null || round <= verifiedBefore || !isAtStartOf(round)) {
+  Optional<String> verifyBefore(int round, boolean waits) throws InterruptedException {
+    if (round <= verifiedBefore || !isAtStartOf(round)) {
       return Optional.empty();
     }
-    Optional<String> violation = verifier.verifyBefore(round);
+    Optional<String> violation = verifier.verifyBefore(round, waits);
     verifiedBefore = round;
     return violation;
   }
 
   /** Whether a stored model was used. If so, the log is verified again from its start. */
   boolean startsOver() {
-    boolean startsOver = verifier != null && verifier.forgetStoredModel();
+    boolean startsOver = verifier.forgetStoredModel();
     verifiedBefore = startsOver ? Integer.MIN_VALUE : verifiedBefore;
     return startsOver;
   }
 
   /** The digest of the next round's start model, as agents sign it. */
   ByteBuffer start() {
-    return verifier != null
-        ? verifier.start()
-        : StartModel.digest(fold.mask(fold.maskVersion()), fold.parameters());
-  }
-
-  @Override
-  public void close() {
-    if (verifier != null) {
-      verifier.close();
-    }
+    return verifier.start();
   }
 }

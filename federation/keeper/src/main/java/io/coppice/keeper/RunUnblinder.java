@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.audit.LiveVerifier;
 import io.coppice.audit.VerifiedModels;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.RunFacts;
@@ -25,6 +26,7 @@ import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.service.Meters;
 import io.coppice.service.RestartingWorker;
@@ -105,15 +107,14 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   @Override
   public void run() {
-    // The verifier has its own model, so the follower needs none.
-    FoldDetail detail = identity.verifies() ? FoldDetail.POSITION : FoldDetail.MODEL;
+
+    RunFollower.Start start = RunFollower.Start.ofParticipant(log, run);
     try (TransactionalWriter openWriter = identity.in(log, run).openWriter();
-        RunFollower openFollower = new RunFollower(log, run, detail, this);
-        ModelCheck openModel =
-            new ModelCheck(log, run, openFollower.fold(), identity.verifies(), verified)) {
+        RunFollower openFollower = new RunFollower(log, run, FoldDetail.POSITION, start, this);
+        LiveVerifier verifier = new LiveVerifier(log, run, verified, Optional.of(signer()))) {
       writer = openWriter;
       follower = openFollower;
-      model = openModel;
+      model = new ModelCheck(run, follower.fold(), verifier);
       memory = KeeperMemory.read(file).orElse(null);
       while (!stopped && !isFinished()) {
         follower.poll(POLL);
@@ -124,6 +125,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
         }
       }
       if (isFinished()) {
+        signLastRound(verifier);
         leave();
       }
     } catch (InterruptedException e) {
@@ -158,6 +160,34 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   private boolean isFinished() {
     return follower.state().phase() == Phase.FINISHED;
+  }
+
+  private LiveVerifier.Keeper signer() {
+    return new LiveVerifier.Keeper(
+        identity.name(), identity.key().getPrivate(), this::publish, clock, () -> stopped);
+  }
+
+  private void publish(SumReceipt receipt) {
+    writer.begin();
+    writer.sendMetric(log.serdes(), receipt);
+    writer.commit();
+  }
+
+  /** Comes before the keys are deleted, so that a keeper that crashes here tries again. */
+  private void signLastRound(LiveVerifier verifier) throws InterruptedException {
+    int last = follower.state().lastClosedRound();
+    if (run.hasReceipts()
+        && last >= 0
+        && memory != null
+        && memory.round() >= last
+        && !objections.hasRefused()) {
+      verifier
+          .signLast(last)
+          .ifPresent(
+              fault ->
+                  LOG.warn(
+                      "keeper {} signs no receipt for round {}: {}", identity.name(), last, fault));
+    }
   }
 
   private void leave() {
@@ -259,7 +289,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     if (fold.hasModel() && fold.nextRound() <= follower.state().lastRound()) {
       int round = fold.nextRound();
       model
-          .verifyBefore(round)
+          .verifyBefore(round, /* waits= */ follower.state().lastClosedRound() < round)
           .ifPresent(fault -> refuse(AbsenceReason.LOG, round, "the log is wrong: " + fault));
     }
   }

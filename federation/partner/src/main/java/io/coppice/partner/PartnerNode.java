@@ -457,7 +457,7 @@ public final class PartnerNode implements AutoCloseable {
     keeper =
         new KeeperService(
             log,
-            new KeeperIdentity(home.partner(), home.key(), consent, true),
+            new KeeperIdentity(home.partner(), home.key(), consent),
             home.keeperDirectory(),
             meters);
     AgentIdentity identity =
@@ -671,7 +671,9 @@ public final class PartnerNode implements AutoCloseable {
     if (files.isEmpty()) {
       throw UserError.badInput("A partner with a trainer stores no models: use awaitParameters.");
     }
-    while (home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
+    // The caller may close the node next, so its keeper's last receipt must be written, too.
+    while (keeper.activeRunIds().contains(runId)
+        || home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
       if (awaitEnd(LOOK)) {
         throw UserError.failed("The partner was closed before run %s gave a model.", runId);
       }

@@ -19,11 +19,13 @@ import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Verifies the rounds of runs in which this partner trains without a keeper. It reads the
- * aggregates while the agent's downloads are still cached, and no updates. It only fills the {@link
- * VerifiedModels}; a wrong record is reported when the run's model is fetched.
+ * aggregates while the agent's downloads are still cached, and updates only if a receipt is
+ * missing. It only fills the {@link VerifiedModels}; a wrong record is reported when the run's
+ * model is fetched.
  */
 final class RoundVerifiers extends RunService {
 
@@ -64,7 +66,7 @@ final class RoundVerifiers extends RunService {
       RunState state = RunState.ofRounds(run);
       try (LogReader ledger = log.reader(run.id());
           LiveVerifier verifier =
-              new LiveVerifier(log, run, home.verifiedModels(), /* sumsAgain= */ false)) {
+              new LiveVerifier(log, run, home.verifiedModels(), Optional.empty())) {
         RunRecords records =
             new RunRecords(log.serdes(), state, ledger.partitions(Topic.AGGREGATES), _ -> {});
         int partition = LogKeys.runPartition(run.id(), ledger.partitions(Topic.ROUNDS));
@@ -74,7 +76,7 @@ final class RoundVerifiers extends RunService {
           // Once a round is closed, the log has all aggregates and masks of the rounds before it.
           if (ledger.hasReachedEnd() && next < state.lastClosedRound() && takesPart()) {
             next = state.lastClosedRound();
-            if (verifier.verifyBefore(next).isPresent()) {
+            if (verifier.verifyBefore(next, /* waits= */ false).isPresent()) {
               return;
             }
             progressed();

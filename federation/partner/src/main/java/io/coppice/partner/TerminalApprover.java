@@ -306,6 +306,8 @@ public final class TerminalApprover implements Approver {
             and leave out the noise of differential privacy.
           * A single one can steer the model, also towards weights that reveal more of your data.
             So the operator should run none of them. Ask who does.
+          * Each checks a part of the sums for you. With the operator, one can make you accept a wrong part.
+            An audit finds that, but it cannot find a keeper that decrypts falsely.
           * With noise, a sum may lack partners. Comparing such sums can reveal averages of your data.
         Your answer holds for all runs with these keepers, and the keys that you have compared.
         """,

@@ -23,6 +23,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.SignatureCopy;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
@@ -242,6 +243,7 @@ final class WriteChecks {
               : Partners.EVALUATOR;
       case AgentAbsent absent -> absent.getAgentId();
       case AgentPresent present -> present.getAgentId();
+      case SumReceipt receipt -> receipt.getKeeper();
       case LinkProbe probe -> probe.getAgentId();
       default -> "the operator"; // no partner can have this name
     };

@@ -108,8 +108,7 @@ abstract class TestCluster implements AutoCloseable {
               partners.key(partner),
               ConsentPolicy.of(
                   Terms.TRIAL.with(
-                      Terms.Listed.of(partners.known(), partners.known().size(), List.of()))),
-              true);
+                      Terms.Listed.of(partners.known(), partners.known().size(), List.of()))));
       KeeperService keeper =
           new KeeperService(
               wayOf(partner),

@@ -209,8 +209,7 @@ public final class Federation implements AutoCloseable {
                   key(directory, name).pair(),
                   ConsentPolicy.of(
                       Terms.TRIAL.with(
-                          Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of()))),
-                  true),
+                          Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of())))),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());
       keepers.add(keeper);
@@ -251,6 +250,10 @@ public final class Federation implements AutoCloseable {
           out);
       for (AgentRunner agent : agents) {
         agent.join();
+      }
+      while (keepers.stream().anyMatch(keeper -> keeper.activeRunIds().contains(run.id()))) {
+        checkHealth(view, agents);
+        Thread.sleep(20); // they still sign their last receipts
       }
       if (view.shortenedUpdates() > 0) {
         out.println(

@@ -2,8 +2,11 @@ package io.coppice.protocol.ledger;
 
 import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.aggregation.WeightedSum;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.protocol.LogTensors;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.FixedPoint;
+import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.TensorEncoding;
@@ -29,6 +32,35 @@ public sealed interface ShardSum {
     return kind == ShardKind.DELTA && encoding == TensorEncoding.INT64
         ? new Exact(sum)
         : new OfNumbers(kind, sum);
+  }
+
+  /**
+   * Whether some updates of a private round could give an aggregate's values. They must be
+   * well-formed, and neither larger than a sum's limit nor finer than its unit, apart from
+   * rounding.
+   */
+  static boolean isPossible(RunDefinition run, RoundClosed closed, AggregateShard shard) {
+    Encoding encoding = LogTensors.encoding(shard.getEncoding());
+    int count = shard.getValueCount();
+    if (shard.getValues().remaining() != encoding.bytes(count)
+        || encoding.fault(shard.getValues(), count).isPresent()) {
+      return false;
+    }
+    if (run.hasExactSums()) {
+      return true;
+    }
+    FixedPoint scale = FixedPoint.of(run, closed.getRound(), shard.getKind(), shard.getShard());
+    double unit =
+        scale.unit() / (shard.getKind() == ShardKind.DELTA ? closed.getContributors().size() : 1);
+    double most = unit * scale.limit() * (1 + 0x1p-8); // bfloat16 rounds up by this much
+    float[] values = new float[count];
+    encoding.decode(shard.getValues(), values, 0, count);
+    for (float value : values) {
+      if (value != 0 && !(Math.abs(value) >= unit / 2 && Math.abs(value) <= most)) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Adds an update: deltas by weight, uploads as they are. */

@@ -162,7 +162,7 @@ public record PruningSavings(String title, List<Row> rows, String note) {
    */
   private static Traffic traffic(TrainingPlan run, int agents, RoundTraffic round, long header) {
     int keepers = run.keepers().size();
-    double readByKeeper = round.readByKeeper(agents + keepers) + (agents - 1) * header;
+    double readByKeeper = round.readByKeeper(run, agents) + (agents - 1) * header;
     return new Traffic(
         (long) ((agents + keepers) * round.update()) + agents * header,
         (long) (agents * (round.aggregate() + round.mask()) + keepers * readByKeeper));

@@ -121,18 +121,19 @@ public record RunCosts(Traffic agent, Traffic keeper, double log) {
             + Math.min(run.decisions().count(), rounds / 10);
     double checkpoints = firstModel + (isLeast ? 1 : 1 + earlier) * checkpoint;
     double envelopes = isLeast ? 0 : senders * rounds * ENVELOPE_BYTES;
-    // A partner verifies the mask decisions and the last round's sum, even if it has no keeper.
-    // Open runs with known layers are forecast for plain agents, which verify nothing.
+    // A partner verifies the mask decisions. In an open run, it also recomputes the last sum, but
+    // open runs with known layers are forecast for plain agents, which verify nothing.
     double checks =
-        run.isPrivate() || !run.hasLayers()
-            ? total.uploadSum() + (senders - 1) * forecast.last().delta()
-            : 0;
+        run.isPrivate()
+            ? total.uploadSum()
+            : run.hasLayers() ? 0 : total.uploadSum() + (senders - 1) * forecast.last().delta();
     // Before a retraining, partners check their labels with the earlier run's checkpoint.
     double partner =
         download + (run.continuesFrom().isPresent() ? start * (1 + run.momentsPerParameter()) : 0);
     return new RunCosts(
         new Traffic(asked * total.update(), partner + checks).plus(overhead(run, rounds, agents)),
-        new Traffic(2 * total.update(), partner + total.readByKeeper(senders) + total.uploadSum())
+        new Traffic(
+                2 * total.update(), partner + total.readByKeeper(run, agents) + total.uploadSum())
             .plus(overhead(run, rounds, agents)),
         download + senders * total.update() + total.uploadSum() + checkpoints + envelopes);
   }

@@ -44,6 +44,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedKey;
@@ -436,6 +437,7 @@ public final class RunView implements AutoCloseable {
       case SumSkipped event -> skipped.add(event.getRound());
       case LinkProbe _ -> {}
       case RunArchived _ -> isArchived = true;
+      case SumReceipt _ -> {}
       default -> throw new IllegalStateException("unknown metric");
     }
   }

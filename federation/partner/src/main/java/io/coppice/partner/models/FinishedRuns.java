@@ -137,12 +137,12 @@ final class FinishedRuns {
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     TrainingPlan run = view.run();
     try {
-      if (run.validatesEachRound() && provenance.isKeeper(run)) {
+      if (run.validatesEachRound()) {
         // Verify the validation scores, because forged ones could select a bad round, or hide that
         // the model got worse.
         view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
       }
-      int round = chooseRound(view);
+      int round = view.resultRound();
       SizeLimit sizeLimit = SizeLimit.of(run.definition());
       // A negative round means that the run's initial model was its best. The owner may have
       // rejected that model before, so offer it again only if the one in use exceeds the size or
@@ -195,20 +195,6 @@ final class FinishedRuns {
     say.info("Run %s produced no better model, so nothing changes for you.", run.id());
   }
 
-  /**
-   * Chooses the round whose model to deliver, normally the best one. A partner that is not a keeper
-   * (one who unmasks the sums of secure aggregation) prefers the second-last round to the last. To
-   * verify the last, it would have to download the other partners' updates.
-   */
-  private int chooseRound(RunView view) {
-    TrainingPlan run = view.run();
-    int last = view.lastClosedRound();
-    int best = view.resultRound();
-    boolean isLastDispensable =
-        last > 0 && run.algorithm().predictsAfter(run, last - 1) && !run.newMaskAfter(last);
-    return best == last && isLastDispensable && !provenance.isKeeper(run) ? last - 1 : best;
-  }
-
   private void handOver(RunView view, int round, String claimedSeries, Taker taker)
       throws IOException, InterruptedException {
     TrainingPlan run = view.run();
@@ -230,10 +216,7 @@ final class FinishedRuns {
     new SuspectModels(home).doubt(log, run, round, replay.norms()).ifPresent(card::suspect);
     try {
       Origin origin = provenance.trace(run);
-      String sums =
-          provenance
-              .reliance(run)
-              .orElse("The common model was recomputed here from the signed updates.");
+      String sums = provenance.reliance(run);
       taker.take(
           view, origin.series(), card.verified(sums + " " + origin.trust().sentence), replay.sum());
     } catch (Provenance.UnverifiedException e) {

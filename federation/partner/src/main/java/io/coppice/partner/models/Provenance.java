@@ -68,32 +68,27 @@ public record Provenance(PartnerHome home, EventLog log) {
    * @throws Violation if a record is wrong or missing
    */
   public Lineage.Replay replay(TrainingPlan run, int round) throws InterruptedException {
-    // The initial model has no signature of its own, so it is verified through round 0.
-    Updates updates = round < 0 ? Updates.UNCONFIRMED : updates(run);
+
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
       return Lineage.replay(
           evidence,
           run,
           round,
           Optional.empty(),
-          run.isPrivate() ? updates : Updates.LAST,
+          run.isPrivate() ? Updates.UNSIGNED : Updates.LAST,
           1,
           home.verifiedModels());
     }
   }
 
-  /** Says on whom {@link #replay} relies for a run's sums; empty if it recomputes all of them. */
-  public Optional<String> reliance(TrainingPlan run) {
+  /** Says on whom {@link #replay} relies for a run's sums. */
+  public String reliance(TrainingPlan run) {
     if (!run.isPrivate()) {
-      return Optional.of(
-          "Run %s is open, so you rely on the operator for its sums of earlier rounds, and for who has trained its weights. 'coppice result' recomputes the sums."
-              .formatted(run.id()));
+      return "Run %s is open, so you rely on the operator for its sums of earlier rounds, and for who has trained its weights. 'coppice result' recomputes the sums."
+          .formatted(run.id());
     }
-    return isKeeper(run)
-        ? Optional.empty()
-        : Optional.of(
-            "Not verified here: for the sums, you rely on the signatures of the keepers %s."
-                .formatted(String.join(", ", run.keepers())));
+    return "For the sums, you rely on the signatures of the keepers %s, who have each recomputed a part. 'coppice audit verify' recomputes all."
+        .formatted(String.join(", ", run.keepers()));
   }
 
   Origin trace(TrainingPlan run) throws UnverifiedException, InterruptedException {
@@ -175,11 +170,11 @@ public record Provenance(PartnerHome home, EventLog log) {
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
       return Trust.KEEPERS; // the owner relies on the partners who unmask and sign the sums
     }
-    if (!isKeeper(earlier) && VerifiedLinks.isStored(home, run, earlier)) {
+    if (VerifiedLinks.isStored(home, run, earlier)) {
       return Trust.NOBODY; // this partner verified the initial weights before it joined
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
-      if (Lineage.check(evidence, run, earlier, updates(earlier), 1, home.verifiedModels())
+      if (Lineage.check(evidence, run, earlier, Updates.UNSIGNED, 1, home.verifiedModels())
           .isEmpty()) {
         return Trust.NOBODY;
       }
@@ -217,12 +212,8 @@ public record Provenance(PartnerHome home, EventLog log) {
     }
   }
 
-  boolean isKeeper(TrainingPlan run) {
+  private boolean isKeeper(TrainingPlan run) {
     return run.keepers().contains(home.partner());
-  }
-
-  private Updates updates(TrainingPlan run) {
-    return isKeeper(run) ? Updates.ALL : Updates.UNCONFIRMED;
   }
 
   private Optional<Origin> stored(TrainingPlan run) {

@@ -360,7 +360,7 @@ public final class TrainerResult {
   private boolean needsPartner(RunState state) {
     RunDefinition run = state.run();
     if (state.isOver()) {
-      return true; // stay until the keeper has deleted the run's keys
+      return true; // stay until the keeper has signed its last receipt, and deleted its keys
     }
     boolean isHalted =
         state.isStopped()

@@ -31,7 +31,7 @@ public record VerifiedWeights(float[] parameters, Optional<Diagnostic> doubt) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
     }
     Lineage.Replay replay = provenance.replay(run, round);
-    provenance.reliance(run).ifPresent(say::info);
+    say.info(provenance.reliance(run));
     return new VerifiedWeights(
         replay.model().mask().appliedTo(replay.model().parameters()),
         new SuspectModels(provenance.home()).doubt(provenance.log(), run, round, replay.norms()));
