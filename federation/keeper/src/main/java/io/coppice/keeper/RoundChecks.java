@@ -77,7 +77,12 @@ final class RoundChecks {
           || !submission.getAgentId().equals(id)) {
         return refusal("the update of agent %s is of another run or round", id);
       }
-
+      // The operator could show some partners another definition with the same id and model. Their
+      // updates would fill the quorum here, but add nothing to the sum that the pads reveal.
+      if (submission.getBasis() == null
+          || !submission.getBasis().getDefinition().equals(run.digestBytes())) {
+        return refusal("agent %s has signed another definition of the run", id);
+      }
       if (!submission.getBlinding().getStart().equals(start)) {
         return refusal("agent %s started from another model than the log says", id);
       }

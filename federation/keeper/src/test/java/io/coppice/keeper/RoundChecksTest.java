@@ -3,6 +3,7 @@ package io.coppice.keeper;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
@@ -30,6 +32,10 @@ class RoundChecksTest {
 
   private int round = 4;
   private Partners partners = new Partners("east", "north", "west");
+
+  /** The agents that the operator has shown another definition. */
+  private Set<String> misled = Set.of();
+
   private final Map<ByteBuffer, UpdateSubmitted> submissions = new HashMap<>();
   private final List<Contributor> contributors = new ArrayList<>();
 
@@ -54,6 +60,7 @@ class RoundChecksTest {
             .setPayloadBytes(0)
             .setShards(List.of())
             .setBlinding(new Blinding(start, List.of()))
+            .setBasis(new Basis(START, START, START, START, 0, START))
             .setSignature(ByteBuffer.allocate(0))
             .build();
     ByteBuffer digest = ContentDigest.of(submission);
@@ -68,6 +75,12 @@ class RoundChecksTest {
   }
 
   private String refusal(TrainingPlan run, Map<String, ByteBuffer> known) {
+    submissions
+        .values()
+        .forEach(
+            sent ->
+                sent.getBasis()
+                    .setDefinition(misled.contains(sent.getAgentId()) ? START : run.digestBytes()));
     ContributorsNamed named =
         new ContributorsNamed(round, CloseReason.ALL_REPORTED, contributors, Instant.EPOCH);
     return new RoundChecks(
@@ -137,6 +150,14 @@ class RoundChecksTest {
     contributes("c", "twin", round, START);
     assertThat(refusal(run("a", "b", "c"), partners.known()))
         .isEqualTo("the update of agent c is of another run or round");
+  }
+
+  @Test
+  void updatesForAnotherDefinitionFillNoQuorum() {
+    contribute("a", "b", "c");
+    misled = Set.of("c");
+    assertThat(refusal(run("a", "b", "c"), partners.known()))
+        .isEqualTo("agent c has signed another definition of the run");
   }
 
   @Test
