@@ -108,8 +108,10 @@ final class RunCoordinator {
    */
   private static final int BYTES_PER_AGENT = 256;
 
-  /** Beyond its patience, a quorum waits at most this multiple of the time that it has needed. */
+  /** A partner may be this many times as slow as the quorum, or {@link #MAX_LAG} behind it. */
   private static final int MAX_SLOWNESS = 10;
+
+  private static final Duration MAX_LAG = Duration.ofMinutes(30);
 
   interface Ledger {
     /**
@@ -322,8 +324,8 @@ final class RunCoordinator {
       return false;
     }
     if (progress.getPatienceEndsAt() == null) {
-      long usual =
-          Math.min(progress.getFullRoundMillis(), MAX_SLOWNESS * (at - state.submissionsSince()));
+      long cap = Math.max(MAX_LAG.toMillis(), MAX_SLOWNESS * (at - state.submissionsSince()));
+      long usual = Math.min(progress.getFullRoundMillis(), cap);
       progress.setPatienceEndsAt(
           at + Math.max(usual, run.patience().orElse(Duration.ZERO).toMillis()));
     }

@@ -60,6 +60,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The coordinator on a simulated clock, with partners that come and go. A round takes a minute. */
@@ -183,11 +184,11 @@ class PatienceTest {
     assertThat(four.events(RoundClosed.class).getFirst().getContributors()).hasSize(4);
   }
 
-  @ParameterizedTest(name = "{0} minutes instead of 20")
-  @ValueSource(ints = {22, 100})
-  void theSlowestPartnerStaysInTheSums(int minutes) {
+  @ParameterizedTest(name = "{0} minutes instead of {1}")
+  @CsvSource({"22, 20", "100, 20", "6, 0"})
+  void theSlowestPartnerStaysInTheSums(int minutes, int usual) {
     Coalition four = new Coalition(4).withoutNoise().begin();
-    four.training = agent -> (agent.startsWith("p3") ? minutes : 20) * MINUTE;
+    four.training = agent -> (agent.startsWith("p3") ? minutes : usual) * MINUTE;
     four.until(() -> four.state().round() == 5);
 
     assertThat(four.events(RoundClosed.class))
@@ -218,7 +219,7 @@ class PatienceTest {
     four.training = agent -> agent.startsWith("p3") ? 600 * MINUTE : 0;
     four.until(() -> four.state().round() == 1);
 
-    assertThat(four.until(() -> four.state().round() == 2)).isLessThan(10 * MINUTE);
+    assertThat(four.until(() -> four.state().round() == 2)).isLessThan(35 * MINUTE);
   }
 
   @ParameterizedTest(name = "outages of {0} minutes on average")
