@@ -324,15 +324,14 @@ public final class ConsentPolicy {
   }
 
   /**
-   * Accepts quorums from {@code least} on for the members that the owner has agreed to last, and
-   * takes back each yes to a lower one.
+   * Accepts quorums from {@code least} on for all sets of members that the owner has agreed to so
+   * far, and takes back each yes to a lower one.
    *
    * @param least a number of partners, or {@link QuorumConsent#ALL}
    */
   public void limitQuorum(int least) {
-    List<Set<Partner>> agreed = state().sets().agreed();
-    if (!agreed.isEmpty()) {
-      changeQuorums(quorums -> quorums.from(least, agreed.getLast()));
+    for (Set<Partner> members : state().sets().agreed()) {
+      changeQuorums(quorums -> quorums.from(least, members));
     }
   }
 

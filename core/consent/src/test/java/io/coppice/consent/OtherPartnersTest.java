@@ -200,6 +200,13 @@ class OtherPartnersTest {
   }
 
   @Test
+  void theOptionAlsoCoversARunOfEarlierPartners() {
+    owner.remember(PartnerSets.Word.YES, set("a b c d e"));
+    owner.limitQuorum(3);
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("yes");
+  }
+
+  @Test
   void takingBackCoversEarlierSetsOfPartners() {
     owner.limitQuorum(3);
     owner.remember(PartnerSets.Word.YES, set("a b c d e"));

@@ -269,7 +269,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Answers {@link Question.Quorum} in advance, for the present partners. It is remembered.
+     * Answers {@link Question.Quorum} in advance, for the partners that the owner has agreed to so
+     * far. It is remembered.
      *
      * @param least the fewest partners in a sum without noise, such as {@code 3}. {@code all} takes
      *     back each earlier yes
@@ -417,6 +418,15 @@ public final class PartnerNode implements AutoCloseable {
       setup.noteDeclaration();
       questions.askFirst(allowsOpenRuns, trainer.isPresent());
       quorum.ifPresent(setup.consent()::limitQuorum); // a first start knows its partners only now
+      quorum
+          .filter(least -> least != QuorumConsent.ALL)
+          .ifPresent(
+              least ->
+                  setup
+                      .owner()
+                      .info(
+                          "You accept runs without noise that continue with only %d partners, so others may learn your update.",
+                          least));
       if (trainer.isPresent() && !home.trustsOperatorWeights()) {
         throw UserError.failed(
             "Your own network needs the operator's initial weights. To be asked again, delete %s.",

@@ -201,6 +201,11 @@ public final class TerminalApprover implements Approver {
     out.printf(
         "The words stand for their keys, and prove that the operator has invented no partner.%n%n");
     print(keys.partners());
+    if (keys.partners().stream().anyMatch(key -> Role.KEEPER_ONLY.includes(key.partner()))) {
+      out.printf(
+          "%nA single keeper can steer the model, also towards weights that reveal more of your data.%n"
+              + "So the operator should run no keeper without data. Ask who does.%n");
+    }
     if (!keys.former().isEmpty()) {
       out.printf("%nThese partners have left. A partner who knew them reads out their words:%n%n");
       print(keys.former());
@@ -323,9 +328,10 @@ public final class TerminalApprover implements Approver {
           * Comparing sums with and without you can show your own update to every reader of the log.
             That can reveal which rows, classes or faults are yours, and even whole rows.
           * The operator can pretend that you are away. The run also continues if you withdraw.
-          * With the operator, %d partners can then compute your update exactly.
+          * The operator and %d partners together can then compute your update exactly.
         After a no, such runs cannot start. Your answer holds for all runs with these partners.
-        To take back a yes, pass %s. That may not stop a run that has begun.
+        To take back a yes, pass %s. A run that has begun may then continue without you,
+        and its sums can still be compared with later ones that have your data.
         """,
         asked.run(),
         asked.quorum(),
