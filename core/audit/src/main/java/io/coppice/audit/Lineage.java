@@ -45,12 +45,6 @@ public final class Lineage {
      * Only those of shards that lack a valid {@link Receipt}. In an open run, that is all of them.
      */
     UNSIGNED,
-    /**
-     * Only the updates whose result no keeper has confirmed. Keepers verify and sign the model that
-     * each round starts from, so only the last closed round is unconfirmed. In an open run, that is
-     * all of them.
-     */
-    UNCONFIRMED,
 
     /**
      * Only those of the wanted round, so the operator is trusted for earlier sums. A private run
@@ -215,11 +209,18 @@ public final class Lineage {
           "the network or its weights differ");
       return Optional.empty();
     } catch (Violation | UnreadableLogException gap) {
+      if (gap instanceof Violation found && found.isWrongSum()) {
+        throw wrongLink(source, run, found.getMessage());
+      }
       return Optional.of("that run is archived or damaged (" + gap.getMessage() + ")");
     } catch (IllegalArgumentException e) {
-      int partition = LogKeys.runPartition(run.id(), source.partitions(Topic.RUNS));
-      throw Violation.ofLink(partition, from, sentence(run, e.getMessage()));
+      throw wrongLink(source, run, e.getMessage());
     }
+  }
+
+  private static Violation wrongLink(EvidenceSource source, TrainingPlan run, String why) {
+    int partition = LogKeys.runPartition(run.id(), source.partitions(Topic.RUNS));
+    return Violation.ofLink(partition, run.continuesFrom().orElseThrow(), sentence(run, why));
   }
 
   private static void checkRound(EvidenceSource source, TrainingPlan earlier, EarlierRound from) {
@@ -257,7 +258,7 @@ public final class Lineage {
   /**
    * Recomputes the model after a round. Round -1 gives the model that the run began with.
    *
-   * @param seal a digest that the ledger must reach by then, if one is known
+   * @param seal a digest that the ledger must reach, if one is known
    * @throws Violation if a record is wrong or missing
    */
   public static Replay replay(
@@ -284,30 +285,27 @@ public final class Lineage {
       int threads,
       VerifiedModels store)
       throws InterruptedException {
-    boolean relies = updates == Updates.UNCONFIRMED && run.isPrivate();
     boolean usesReceipts = updates == Updates.UNSIGNED && run.isPrivate();
-    boolean isConfirmed = (relies || usesReceipts) && closed(source, run, round + 1).isPresent();
+    boolean isNewest = usesReceipts && closed(source, run, round + 1).isEmpty();
     boolean trustsOperator = updates == Updates.LAST && !run.isPrivate();
-    // A run that may lack keepers can drop a round, which none of them signs.
-    boolean mayTrust = trustsOperator || (relies && !run.mayLackKeepers());
-    boolean sumsLast = mayTrust && !isConfirmed;
     VerifiedModels.Past past =
-        store.find(source, run, sumsLast ? round - 1 : round, round, mayTrust);
+        store.find(source, run, trustsOperator ? round - 1 : round, round, trustsOperator);
     while (true) {
       try (var pass = RunVerifier.withoutCheckpoints(source, run, seal, threads)) {
-        if (mayTrust) {
-          pass.trustSumsBefore(sumsLast ? round : Integer.MAX_VALUE);
+        if (trustsOperator) {
+          pass.trustSumsBefore(round);
         }
         if (usesReceipts) {
           pass.useReceipts(Optional.empty());
-          pass.expectReceiptsOf(isConfirmed ? -1 : round);
+          pass.expectReceiptsOf(isNewest ? round : -1);
         }
         pass.resume(store, past);
         Replay replay =
             new Replay(pass.modelAfter(round), pass.norms(), pass.scores(), pass.lastSum());
-        if (isConfirmed) {
+        if (usesReceipts) {
           pass.confirm();
         }
+        pass.findSeal();
         return replay;
       } catch (Pending missing) {
         // A mask may come late, and a replay from the start would miss it, too.

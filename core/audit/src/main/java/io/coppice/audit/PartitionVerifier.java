@@ -296,7 +296,12 @@ final class PartitionVerifier implements AutoCloseable {
 
     long bytes = 0;
     for (Summand summand : wanted.values()) {
-      bytes += add(update(summand, updates.apply(wanted.navigableKeySet())), summand, round);
+      try {
+        bytes += add(update(summand, updates.apply(wanted.navigableKeySet())), summand, round);
+      } catch (Violation wrong) {
+        wrong.foundIn(summand.into().aggregate);
+        throw wrong;
+      }
       progress.accept(1.0 / wanted.size());
     }
     for (int i = 0; i < found.size(); i++) {

@@ -79,8 +79,8 @@ public final class Receipt {
   }
 
   /**
-   * Names the keeper who has signed for a wrong sum, if one has. A changed or missing update
-   * accuses no keeper, because the operator could have damaged it after the receipt.
+   * Names the keeper who has signed for a sum that cannot be recomputed, if one has. A wrong or
+   * missing update proves no lie, because the operator could have damaged it after the receipt.
    */
   static Violation blame(
       Violation found,
@@ -88,10 +88,10 @@ public final class Receipt {
       RunDefinition run,
       RoundClosed closed,
       ByteBuffer aggregates) {
-    if (found.wrongSum().isEmpty() || closed.getUnblindings().isEmpty()) {
+    if (found.sum().isEmpty() || closed.getUnblindings().isEmpty()) {
       return found;
     }
-    String keeper = checker(closed, found.wrongSum().get());
+    String keeper = checker(closed, found.sum().get());
     try (PeekingCursor metrics = PeekingCursor.ofRun(source, run, Topic.METRICS)) {
       for (var next = metrics.next(); next.isPresent(); next = metrics.next()) {
         if (next.get().value() instanceof MetricEntry entry
@@ -99,13 +99,21 @@ public final class Receipt {
             && receipt.getKeeper().equals(keeper)
             && isAbout(receipt, closed, aggregates)
             && isGenuine(run, receipt)) {
+          String signed =
+              "Keeper %s has signed for this sum, in %s".formatted(keeper, next.get().position());
           return found.adding(
-              "Keeper %s has signed for this sum, in %s.".formatted(keeper, next.get().position()));
+              signed
+                  + (found.isWrongSum()
+                      ? "."
+                      : "; either that is false, or the log was damaged later."));
         }
       }
     } catch (UnreadableLogException _) {
       // The sum is wrong, whoever has signed for it.
     }
-    return found;
+    return found.isWrongSum()
+        ? found.adding(
+            "Keeper %s had to check it, but the log has no such receipt.".formatted(keeper))
+        : found;
   }
 }

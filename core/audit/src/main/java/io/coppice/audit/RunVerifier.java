@@ -326,13 +326,32 @@ public final class RunVerifier {
     }
 
     /**
-     * Checks that the next round names the aggregates so far, so that its agents and keepers have
-     * signed the model. This ends the pass.
+     * Checks that the next round or the run's end, if there is one, names the aggregates so far. A
+     * keeper could otherwise sign for other aggregates than those that an audit sees. This ends the
+     * pass.
      */
     void confirm() {
-      ClosedRound next = nextRound();
-      checkCommitments(next);
-      checkStarts(next, contributions(next));
+      Optional<ClosedRound> next = ledger.next();
+      if (next.isPresent()) {
+        checkCommitments(next.get());
+        checkStarts(next.get(), contributions(next.get()));
+        reached(next.get().closed().getDigest());
+      } else if (ledger.finished() != null) {
+        checkLastAggregates();
+      }
+    }
+
+    /** Reads the ledger until it has the seal, if one is known. This ends the pass. */
+    void findSeal() {
+      while (options.seal().isPresent() && sealedRound == null) {
+        Optional<ClosedRound> next = ledger.next();
+        if (next.isEmpty()) {
+          Optional.ofNullable(ledger.finished()).ifPresent(end -> reached(end.getDigest()));
+          break;
+        }
+        reached(next.get().closed().getDigest());
+      }
+      checkSeal();
     }
 
     /** Takes the sums before this round on trust, and reads none of their updates. */
@@ -382,7 +401,6 @@ public final class RunVerifier {
 
     RunModel modelAfter(int round) throws InterruptedException {
       verifyBefore(round + 1);
-      checkSeal();
       return fold.model();
     }
 

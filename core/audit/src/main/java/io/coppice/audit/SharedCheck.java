@@ -95,7 +95,7 @@ final class SharedCheck implements AutoCloseable {
             .collect(
                 Collectors.groupingBy(
                     shard -> Receipt.checker(closed, shard), TreeMap::new, Collectors.toList()));
-    if (round.round() == awaitedRound) {
+    if (round.round() == awaitedRound && (own.isPresent() || isRecent(closed))) {
       await(shares.keySet());
     }
 
@@ -153,6 +153,11 @@ final class SharedCheck implements AutoCloseable {
   }
 
   // Reading receipts
+
+  /** A receipt that is missing for this long will hardly come. The margin is for wrong clocks. */
+  private boolean isRecent(RoundClosed closed) {
+    return closed.getClosedAt().isAfter(clock.instant().minus(MAX_WAIT.multipliedBy(2)));
+  }
 
   private void await(Set<String> keepers) throws InterruptedException {
     Instant start = clock.instant();

@@ -29,6 +29,9 @@ public final class Violation extends RuntimeException {
   private final String what;
   private final transient SpecificRecord value;
 
+  /** The aggregate that was being recomputed; null for other violations. */
+  private transient AggregateShard sum;
+
   private Violation(
       Topic topic,
       int partition,
@@ -144,11 +147,19 @@ public final class Violation extends RuntimeException {
     return place(topic, partition, offset, field);
   }
 
-  /** The aggregate whose updates are genuine but have another sum; empty for other violations. */
-  Optional<AggregateShard> wrongSum() {
-    return value instanceof AggregateShard shard && field.equals("values")
-        ? Optional.of(shard)
-        : Optional.empty();
+  /** Whether an aggregate's updates are genuine, but have another sum. */
+  boolean isWrongSum() {
+    return value instanceof AggregateShard && field.equals("values");
+  }
+
+  /** Notes the aggregate that cannot be recomputed because of this violation. */
+  void foundIn(AggregateShard aggregate) {
+    sum = aggregate;
+  }
+
+  /** The aggregate that is wrong, or has a wrong or missing update. */
+  Optional<AggregateShard> sum() {
+    return isWrongSum() ? Optional.of((AggregateShard) value) : Optional.ofNullable(sum);
   }
 
   /** The same violation with a further sentence. */

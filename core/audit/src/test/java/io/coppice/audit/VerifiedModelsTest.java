@@ -13,6 +13,7 @@ import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.RoundClosed;
+import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
@@ -105,7 +106,7 @@ class VerifiedModelsTest {
       records(Topic.UPDATES, older -> older >= 0 && older < needed).forEach(log::remove);
       assertSame(replay(round, Updates.ALL), expected);
       assertSame(replay(round, Updates.ALL), expected);
-      assertSame(replay(round, Updates.UNCONFIRMED), expected);
+      assertSame(replay(round, Updates.UNSIGNED), expected);
     }
   }
 
@@ -138,25 +139,49 @@ class VerifiedModelsTest {
 
   @Test
   void sumThatWasTakenOnTrustNeverCountsAsVerified() throws Exception {
+    open("fedavg-open");
+    forgeSum(0);
+    VerifiedModels store = new VerifiedModels(cache);
+    try (var pass = RunVerifier.withoutCheckpoints(log, run, Optional.empty(), 1)) {
+      pass.trustSumsBefore(Integer.MAX_VALUE);
+      pass.resume(store, VerifiedModels.Past.NONE);
+      pass.verifyBefore(1);
+    }
+    assertThat(files()).as("the forged model").isNotEmpty();
+    assertThatThrownBy(() -> replay(0, Updates.ALL)).hasMessageContaining("not the sum");
+  }
+
+  @Test
+  void modelBelongsToTheSealOfAnyLaterEntry() throws Exception {
     open("fedavg-private");
-    int round = last - 1; // no mask decision follows, which would expose the forgery sooner
-    MemoryEvidence genuine = log.copy();
-    Lineage.Replay expected = uncached(round);
-    forgeSum(round);
-    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
-    assertThat(files()).as("the models up to the forged one").hasSize(round + 1);
-    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
-    assertThatThrownBy(() -> replay(round, Updates.ALL)).isInstanceOf(Violation.class);
-    cutLedgerBefore(last); // hides the signatures that contradict the model
-    assertThatThrownBy(() -> replay(round, Updates.UNCONFIRMED)).isInstanceOf(Violation.class);
-    log = genuine;
-    assertSame(replay(round, Updates.UNCONFIRMED), expected);
+    Optional<String> seal = Optional.of(log.verify().head());
+    assertSame(Lineage.replay(log, run, 0, seal, Updates.UNSIGNED, 1), uncached(0));
+    cutLedgerBefore(1);
+    assertThatThrownBy(() -> Lineage.replay(log, run, 0, seal, Updates.UNSIGNED, 1))
+        .hasMessageContaining("it was cut off");
+  }
+
+  @Test
+  void receiptsCountOnlyForTheSumThatTheRunsEndNames() throws Exception {
+    open("fedavg-private");
+    log.change(
+        log.first(
+            Topic.ROUNDS, LedgerEntry.class, entry -> entry.getEvent() instanceof RunFinished),
+        LedgerEntry.class,
+        entry -> {
+          RunFinished end = (RunFinished) entry.getEvent();
+          end.setAggregatesDigest(ByteBuffer.allocate(32));
+          end.setDigest(ContentDigest.of(run.id(), end));
+          return entry;
+        });
+    assertThatThrownBy(() -> replay(last, Updates.UNSIGNED))
+        .hasMessageContaining("does not match the last round's aggregates");
   }
 
   @Test
   void storedModelStillNeedsTheKeepersSignatures() throws Exception {
     open("fedavg-private");
-    replay(0, Updates.UNCONFIRMED);
+    replay(0, Updates.UNSIGNED);
     log.change(
         log.first(
             Topic.SUBMISSIONS,
@@ -164,7 +189,7 @@ class VerifiedModelsTest {
             s -> s.getRound() == 1 && run.keepers().contains(s.getAgentId())),
         UpdateSubmitted.class,
         s -> UpdateSubmitted.newBuilder(s).setSignature(ByteBuffer.allocate(64)).build());
-    assertThatThrownBy(() -> replay(0, Updates.UNCONFIRMED)).hasMessageContaining("did not sign");
+    assertThatThrownBy(() -> replay(0, Updates.UNSIGNED)).hasMessageContaining("did not sign");
   }
 
   @Test

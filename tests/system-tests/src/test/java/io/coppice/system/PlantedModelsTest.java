@@ -113,7 +113,7 @@ class PlantedModelsTest extends CoalitionStory {
 
   private void forgedSumsFailWithoutAKeeper() throws InterruptedException {
     TrainingPlan run = run("first");
-    for (int round : List.of(1, 2)) { // the keepers have signed only the former
+    for (int round : List.of(1, 2)) {
       try (KafkaEvidence evidence = new KafkaEvidence(log)) {
         MemoryEvidence copy = new MemoryEvidence(evidence, run);
         copy.all(Topic.UPDATES).stream()
@@ -132,7 +132,7 @@ class PlantedModelsTest extends CoalitionStory {
 
   private float[] withoutKeeper(MemoryEvidence evidence, int round) throws InterruptedException {
     return Lineage.replay(
-            evidence, run("first"), round, Optional.empty(), Lineage.Updates.UNCONFIRMED, 1)
+            evidence, run("first"), round, Optional.empty(), Lineage.Updates.UNSIGNED, 1)
         .model()
         .parameters();
   }
@@ -252,7 +252,7 @@ class PlantedModelsTest extends CoalitionStory {
       assertThat(card(partner, run.getRunId()))
           .content()
           .contains("NOT verified", why)
-          .doesNotContain("recomputed here");
+          .doesNotContain("you rely on the signatures");
     }
   }
 

@@ -23,6 +23,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.SuspectModels;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
@@ -37,6 +38,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -63,8 +65,9 @@ public final class ResultCommand extends Subcommand {
 
   /**
    * @param origin why the first weights of the series remain unchecked, if they do
+   * @param best the model of the round that the reported scores make the best
    */
-  private record Verified(Verification run, Optional<String> origin) {}
+  private record Verified(Verification run, Optional<String> origin, Optional<RunModel> best) {}
 
   @Override
   protected void execute() throws Exception {
@@ -90,7 +93,11 @@ public final class ResultCommand extends Subcommand {
             directory + " exists already: remove it, or choose another directory with --out.");
       }
       Path proof = directory.resolve("proof");
-      Verified verified = verify(open, run, proof);
+      Verified verified = verify(open, run, view.resultRound(), proof);
+      if (!verified.run().head().equals(view.seal())) {
+        throw UserError.failed(
+            "Run %s is NOT verified: its ledger has changed between two reads.", run.id());
+      }
       PrivacyGuarantee.bundleWarning(run, proof).ifPresent(out::println);
       view.validation().prove(verified.run().scores());
       Optional<RoundProgress> best = view.bestRound();
@@ -113,7 +120,8 @@ public final class ResultCommand extends Subcommand {
         assess(view);
         return;
       }
-      TrainedModel model = recompute(open, run, view.resultRound());
+      TrainedModel model =
+          TrainedModels.of(open.log(), run, modelAfter(view.resultRound(), verified, open, run));
       Path file = directory.resolve("model.onnx");
       ModelCard card =
           precision
@@ -177,14 +185,19 @@ public final class ResultCommand extends Subcommand {
             Shell.coppice(), Shell.quoted(proof), Shell.quoted(model), verified.run().head());
   }
 
-  /** A checkpoint would be faster, but the operator could add a forged one after the audit. */
-  private TrainedModel recompute(OpenLog open, TrainingPlan run, int round)
+  /**
+   * Takes the audit's own model, because the operator could answer a second read differently. If
+   * the proven scores make another round the best, all its sums are recomputed again.
+   */
+  private RunModel modelAfter(int round, Verified verified, OpenLog open, TrainingPlan run)
       throws InterruptedException {
+    if (verified.best().filter(model -> model.round() == round).isPresent()) {
+      return verified.best().get();
+    }
     try (KafkaEvidence evidence = KafkaEvidence.live(open.log(), run)) {
       evidence.onProgress(err::println);
-      Lineage.Replay replay =
-          Lineage.replay(evidence, run, round, Optional.empty(), Lineage.Updates.UNCONFIRMED, 1);
-      return TrainedModels.of(open.log(), run, replay.model());
+      Optional<String> seal = Optional.of(verified.run().head());
+      return Lineage.replay(evidence, run, round, seal, Lineage.Updates.ALL, 1).model();
     } catch (Violation e) {
       throw notVerified(run, e);
     }
@@ -251,19 +264,22 @@ public final class ResultCommand extends Subcommand {
   }
 
   /** Verifies the run, and keeps the proof. */
-  private Verified verify(OpenLog open, TrainingPlan run, Path proof)
+  private Verified verify(OpenLog open, TrainingPlan run, int bestRound, Path proof)
       throws InterruptedException, IOException {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {
       evidence.onProgress(line::println);
       double rounds = run.lastRound() - run.firstRound() + 1.0;
-      Verification result =
+      RunVerifier verifier =
           new RunVerifier(
-                  evidence,
-                  run,
-                  RunVerifier.Options.all(),
-                  verdict -> line.show((verdict.round() - run.firstRound() + 1) / rounds))
-              .verify();
+              evidence,
+              run,
+              RunVerifier.Options.all(),
+              verdict -> line.show((verdict.round() - run.firstRound() + 1) / rounds));
+      AtomicReference<RunModel> best = new AtomicReference<>();
+      verifier.onModel(
+          model -> best.updateAndGet(before -> model.round() == bestRound ? model : before));
+      Verification result = verifier.verify();
       if (!result.holds()) {
         throw notVerified(run, result.violation().orElseThrow());
       }
@@ -273,7 +289,7 @@ public final class ResultCommand extends Subcommand {
       result.link().ifPresent(out::println);
       result.missingNoise().ifPresent(out::println);
       origin.ifPresent(out::println);
-      return new Verified(result, origin);
+      return new Verified(result, origin, Optional.ofNullable(best.get()));
     } catch (Violation e) {
       throw notVerified(run, e);
     } catch (BundleFormatException e) {

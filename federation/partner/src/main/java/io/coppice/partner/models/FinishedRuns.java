@@ -140,7 +140,7 @@ final class FinishedRuns {
       if (run.validatesEachRound()) {
         // Verify the validation scores, because forged ones could select a bad round, or hide that
         // the model got worse.
-        view.validation().prove(provenance.replay(run, view.lastClosedRound()).scores());
+        view.validation().prove(replay(view, view.lastClosedRound()).scores());
       }
       int round = view.resultRound();
       SizeLimit sizeLimit = SizeLimit.of(run.definition());
@@ -178,6 +178,10 @@ final class FinishedRuns {
     return true;
   }
 
+  private Lineage.Replay replay(RunView view, int round) throws InterruptedException {
+    return provenance.replay(view.run(), round, Optional.of(view.seal()));
+  }
+
   private void warnIfTooLarge(String series, SizeLimit sizeLimit) {
     String kept = "You keep model %s, although it does not fit %s.";
     store
@@ -198,7 +202,7 @@ final class FinishedRuns {
   private void handOver(RunView view, int round, String claimedSeries, Taker taker)
       throws IOException, InterruptedException {
     TrainingPlan run = view.run();
-    Lineage.Replay replay = provenance.replay(run, round);
+    Lineage.Replay replay = replay(view, round);
     if (run.hasDifferentialPrivacy()) {
       view.validation().prove(replay.scores());
     }

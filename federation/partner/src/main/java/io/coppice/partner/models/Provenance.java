@@ -65,16 +65,17 @@ public record Provenance(PartnerHome home, EventLog log) {
    * weights come from; {@link #doubt} does.
    *
    * @param round the round's number, or -1 for the run's initial model
+   * @param seal of the ledger that the caller has seen, so that the operator cannot hide its end
    * @throws Violation if a record is wrong or missing
    */
-  public Lineage.Replay replay(TrainingPlan run, int round) throws InterruptedException {
-
+  public Lineage.Replay replay(TrainingPlan run, int round, Optional<String> seal)
+      throws InterruptedException {
     try (KafkaEvidence evidence = KafkaEvidence.live(log, run)) {
       return Lineage.replay(
           evidence,
           run,
           round,
-          Optional.empty(),
+          seal,
           run.isPrivate() ? Updates.UNSIGNED : Updates.LAST,
           1,
           home.verifiedModels());
@@ -87,7 +88,7 @@ public record Provenance(PartnerHome home, EventLog log) {
       return "Run %s is open, so you rely on the operator for its sums of earlier rounds, and for who has trained its weights. 'coppice result' recomputes the sums."
           .formatted(run.id());
     }
-    return "For the sums, you rely on the signatures of the keepers %s, who have each recomputed a part. 'coppice audit verify' recomputes all."
+    return "For the sums, you rely on the signatures of the keepers %s, who divide the checking. 'coppice audit verify' recomputes all."
         .formatted(String.join(", ", run.keepers()));
   }
 
@@ -170,13 +171,14 @@ public record Provenance(PartnerHome home, EventLog log) {
         && Lineage.isConfirmedByKeepers(log, run, earlier)) {
       return Trust.KEEPERS; // the owner relies on the partners who unmask and sign the sums
     }
+    Trust afterReplay = earlier.hasReceipts() ? Trust.KEEPERS : Trust.NOBODY;
     if (VerifiedLinks.isStored(home, run, earlier)) {
-      return Trust.NOBODY; // this partner verified the initial weights before it joined
+      return afterReplay; // this partner verified the initial weights before it joined
     }
     try (KafkaEvidence evidence = KafkaEvidence.live(log, earlier)) {
       if (Lineage.check(evidence, run, earlier, Updates.UNSIGNED, 1, home.verifiedModels())
           .isEmpty()) {
-        return Trust.NOBODY;
+        return afterReplay;
       }
     } catch (Violation e) {
       throw new UnverifiedException(e);

@@ -125,7 +125,7 @@ public record SuspectModels(PartnerHome home) {
       return List.of();
     }
     try {
-      return provenance.replay(run, last).norms();
+      return provenance.replay(run, last, Optional.empty()).norms();
     } catch (Violation | UnreadableLogException _) {
       return List.of(); // it is archived or damaged, which the check of the model's origin reports
     }

@@ -20,9 +20,11 @@ import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -130,7 +132,11 @@ public final class ScriptReader {
 
   private float[] load(EvidenceSource source, TrainingPlan run) throws InterruptedException {
     log.ifPresent(open -> open.checkNotArchived(run));
-    boolean isOver = !events(source, run, Topic.ROUNDS, "RunFinished").isEmpty();
+    Optional<String> seal =
+        events(source, run, Topic.ROUNDS, "RunFinished").stream()
+            .findFirst()
+            .map(end -> Digests.hex(((RunFinished) end).getDigest()));
+    boolean isOver = seal.isPresent();
     int newest = run.firstRound() - 1 + events(source, run, Topic.ROUNDS, "RoundClosed").size();
     if (isOver && newest < 0) {
       throw VerifiedWeights.noModel(run);
@@ -142,27 +148,27 @@ public final class ScriptReader {
           "Run %s has no model after round %d; the newest is after %d.", run.id(), round, newest);
     }
     try {
-      return weights(source, run, round);
+      return weights(source, run, round, seal);
     } catch (Violation e) {
       if (isOver || after.isNumber() || round < 0) {
         throw VerifiedWeights.unverified(run, e.getMessage());
       }
       out.printf("Round %d cannot be verified yet, so you get the weights before it.%n", round);
-      return weights(source, run, round - 1);
+      return weights(source, run, round - 1, seal);
     }
   }
 
-  private float[] weights(EvidenceSource source, TrainingPlan run, int round)
+  private float[] weights(EvidenceSource source, TrainingPlan run, int round, Optional<String> seal)
       throws InterruptedException {
     if (home().isPresent()) {
       Notifier say = note -> pipe.tell(note.toString(), note);
       VerifiedWeights weights =
-          VerifiedWeights.of(new Provenance(home().get(), log.orElseThrow()), run, round, say);
+          VerifiedWeights.of(
+              new Provenance(home().get(), log.orElseThrow()), run, round, seal, say);
       weights.doubt().ifPresent(say);
       return weights.parameters();
     }
-    RunModel model =
-        Lineage.replay(source, run, round, Optional.empty(), Lineage.Updates.ALL, 1).model();
+    RunModel model = Lineage.replay(source, run, round, seal, Lineage.Updates.ALL, 1).model();
     return model.mask().appliedTo(model.parameters());
   }
 

@@ -219,7 +219,7 @@ public final class TrainerResult {
       return;
     }
     boolean isTrainerFault = refusal.reason().filter(TRAINER_FAULTS::contains).isPresent();
-    if (isTrainerFault && canSpareAgent(run)) {
+    if (isTrainerFault && canSpareAgent(log.state(run))) {
       sayOnce("%s takes part in run %s, but only as a keeper.".formatted(name, run.id()));
     }
     if (isCandidate(run) && (wanted.isPresent() || isTrainerFault)) {
@@ -282,7 +282,7 @@ public final class TrainerResult {
         continue;
       }
       try {
-        take(run, view.lastClosedRound());
+        take(view);
         if (outcome.filter(last -> last.weights.doubt().isEmpty()).isPresent()) {
           assess(view);
         }
@@ -322,7 +322,9 @@ public final class TrainerResult {
     PruningSavings.summary(view).ifPresent(this::sayOnce);
   }
 
-  private void take(TrainingPlan run, int last) throws InterruptedException {
+  private void take(RunView view) throws InterruptedException {
+    TrainingPlan run = view.run();
+    int last = view.lastClosedRound();
     if (last < 0) {
       throw VerifiedWeights.noModel(run);
     }
@@ -343,7 +345,8 @@ public final class TrainerResult {
     awaitsRecords = !log.masks(run).containsKey(run.maskVersionIn(last + 1));
     if (!awaitsRecords) {
       VerifiedWeights weights =
-          VerifiedWeights.of(new Provenance(partner.home, log), run, last, partner.say);
+          VerifiedWeights.of(
+              new Provenance(partner.home, log), run, last, Optional.of(view.seal()), partner.say);
       // A suspect model ends the wait like any other, so that nobody else can tell the difference.
       outcome = Optional.of(new Outcome(run.id(), weights));
       if (weights.doubt().isEmpty()) {
@@ -369,16 +372,17 @@ public final class TrainerResult {
             || !partner.home.sets().retired(PartnerSets.keepers(run)).isEmpty();
     boolean hasBegun = state.phase() != Phase.DEFINED && state.phase() != Phase.STARTING;
     return !isHalted
-        && (partner.agent.activeRunIds().contains(run.id()) || (hasBegun && canSpareAgent(run)));
+        && (partner.agent.activeRunIds().contains(run.id()) || (hasBegun && canSpareAgent(state)));
   }
 
   /**
    * Whether the run can reach its quorum without this partner's agent, but still uses its keeper.
    */
-  private boolean canSpareAgent(RunDefinition run) {
+  private boolean canSpareAgent(RunState state) {
+    RunDefinition run = state.run();
     TrainingRun definition = run.definition();
     return run.keepers().contains(partner.home.partner())
-        && definition.getPrivacy().getQuorum() < run.partners().size()
+        && run.leastPartners(state.closedRounds()) < run.partners().size()
         && definition.getParticipation().getQuorum() < definition.getTrustedKeys().size();
   }
 

@@ -25,12 +25,13 @@ public record VerifiedWeights(float[] parameters, Optional<Diagnostic> doubt) {
    * @throws UserError if the origin of the run's initial weights cannot be verified
    * @throws Violation if a record is wrong or missing
    */
-  public static VerifiedWeights of(Provenance provenance, TrainingPlan run, int round, Notifier say)
+  public static VerifiedWeights of(
+      Provenance provenance, TrainingPlan run, int round, Optional<String> seal, Notifier say)
       throws InterruptedException {
     if (run.isPrivate()) {
       Failures.throwIf(provenance.doubt(run), why -> unverified(run, why));
     }
-    Lineage.Replay replay = provenance.replay(run, round);
+    Lineage.Replay replay = provenance.replay(run, round, seal);
     say.info(provenance.reliance(run));
     return new VerifiedWeights(
         replay.model().mask().appliedTo(replay.model().parameters()),
