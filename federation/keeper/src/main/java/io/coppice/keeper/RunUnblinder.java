@@ -107,25 +107,17 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
 
   @Override
   public void run() {
-
-    RunFollower.Start start = RunFollower.Start.ofParticipant(log, run);
     try (TransactionalWriter openWriter = identity.in(log, run).openWriter();
-        RunFollower openFollower = new RunFollower(log, run, FoldDetail.POSITION, start, this);
         LiveVerifier verifier = new LiveVerifier(log, run, verified, Optional.of(signer()))) {
       writer = openWriter;
-      follower = openFollower;
-      model = new ModelCheck(run, follower.fold(), verifier);
       memory = KeeperMemory.read(file).orElse(null);
-      while (!stopped && !isFinished()) {
-        follower.poll(POLL);
-        if (follower.hasReadHistory() && !follower.state().isOver()) {
-          act();
-          objections.tellIfChanged(this::tellOperator);
-          progressed();
-        }
+      RunState state = log.state(run);
+      // A finished run may be archived, and then it cannot be followed.
+      if (state.phase() != Phase.FINISHED) {
+        state = follow(verifier);
       }
-      if (isFinished()) {
-        signLastRound(verifier);
+      if (state.phase() == Phase.FINISHED) {
+        signLastRound(verifier, state.lastClosedRound());
         leave();
       }
     } catch (InterruptedException e) {
@@ -134,6 +126,24 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
       if (submissions != null) {
         submissions.close();
       }
+    }
+  }
+
+  /** Serves the run until it is finished, or the keeper is stopped. Returns its state by then. */
+  private RunState follow(LiveVerifier verifier) throws InterruptedException {
+    RunFollower.Start start = RunFollower.Start.ofParticipant(log, run);
+    try (RunFollower opened = new RunFollower(log, run, FoldDetail.POSITION, start, this)) {
+      follower = opened;
+      model = new ModelCheck(run, follower.fold(), verifier);
+      while (!stopped && follower.state().phase() != Phase.FINISHED) {
+        follower.poll(POLL);
+        if (follower.hasReadHistory() && !follower.state().isOver()) {
+          act();
+          objections.tellIfChanged(this::tellOperator);
+          progressed();
+        }
+      }
+      return follower.state();
     }
   }
 
@@ -158,10 +168,6 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
     }
   }
 
-  private boolean isFinished() {
-    return follower.state().phase() == Phase.FINISHED;
-  }
-
   private LiveVerifier.Keeper signer() {
     return new LiveVerifier.Keeper(
         identity.name(), identity.key().getPrivate(), this::publish, clock, () -> stopped);
@@ -174,8 +180,7 @@ final class RunUnblinder extends RestartingWorker.Work implements RunFollower.Li
   }
 
   /** Comes before the keys are deleted, so that a keeper that crashes here tries again. */
-  private void signLastRound(LiveVerifier verifier) throws InterruptedException {
-    int last = follower.state().lastClosedRound();
+  private void signLastRound(LiveVerifier verifier, int last) throws InterruptedException {
     if (run.hasReceipts()
         && last >= 0
         && memory != null
