@@ -3,6 +3,7 @@ package io.coppice.host;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.relay.Coalition;
@@ -146,9 +147,12 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
     out.printf(
         "Later runs inherit its rounds and learning rate. To restore them, add '--rounds %d --learning-rate %s' to the next '--from'.%n",
         run.definition().getRounds(), run.definition().getTraining().getLearningRate());
-    out.printf(
-        "The other owners are asked first, because comparing the sums of both runs may show the rows of %s.%n"
-            + "%nTo watch it:%n  %s run watch %s%n",
-        String.join(", ", gone), Shell.coppice(), defined.id());
+    List<String> withData = gone.stream().filter(Role.PARTNER::includes).toList();
+    if (!withData.isEmpty()) {
+      out.printf(
+          "The other owners are asked first, because comparing the sums of both runs may show the rows of %s.%n",
+          String.join(", ", withData));
+    }
+    out.printf("%nTo watch it:%n  %s run watch %s%n", Shell.coppice(), defined.id());
   }
 }

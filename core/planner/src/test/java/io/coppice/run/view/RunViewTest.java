@@ -11,6 +11,7 @@ import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.pruning.Growth;
 import io.coppice.run.EvaluationRecords;
 import io.coppice.run.TestRecords;
@@ -24,11 +25,13 @@ import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.InMemoryRegistry;
+import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Loss;
@@ -126,6 +129,37 @@ class RunViewTest {
 
       assertThat(RunStatus.of(view).next()).isEqualTo(seconds == 0 ? "" : "It waits for b.");
     }
+  }
+
+  @Test
+  void keepersAreNotLateBecauseAStragglerWas() {
+    Partners partners = new Partners("east", "north", "south", "west");
+    TreeMap<String, ByteBuffer> agents = new TreeMap<>();
+    List.of("a", "b", "c", "d", "e").forEach(agent -> agents.put(agent, Definitions.anyKey()));
+    TrainingRun.Builder definition = partners.makePrivate(Definitions.run("run"), agents);
+    definition.getParticipation().setDeadlineMillis(60_000L);
+    TrainingPlan run = TrainingPlan.of(definition.build(), 42);
+    RunState state = new RunState(run);
+    RunView view = new RunView(serdes, run, null, List::of);
+    ledger(view, state, new RunAccepted(run.digestBytes(), Instant.EPOCH));
+    agents.forEach(
+        (id, key) -> ledger(view, state, new AgentAccepted(id, key, 100, 100L, Instant.EPOCH)));
+    for (String keeper : run.keepers()) {
+      var keys = RunKeys.create().publish(run, keeper, partners.key(keeper).getPrivate());
+      ledger(view, state, new KeeperAccepted(keeper, keys, Instant.EPOCH));
+    }
+    ledger(view, state, state.opening(Instant.EPOCH).orElseThrow());
+    assertThat(view.dueAt()).contains(Instant.ofEpochSecond(60));
+
+    List<Contributor> four =
+        agents.headMap("e").keySet().stream()
+            .map(id -> new Contributor(id, 100L, ByteBuffer.allocate(32)))
+            .toList();
+    ledger(
+        view,
+        state,
+        new ContributorsNamed(0, CloseReason.DEADLINE, four, Instant.ofEpochSecond(70)));
+    assertThat(view.dueAt()).contains(Instant.ofEpochSecond(130));
   }
 
   @Test

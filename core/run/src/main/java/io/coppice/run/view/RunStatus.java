@@ -223,9 +223,7 @@ public record RunStatus(
                   || run.run().needsAllPartners()
                   || run.run().hasNoiselessQuorum()
                   || run.run().mayLackKeepers())
-              && run.openRound()
-                  .filter(round -> round.getDeadlineAt().isBefore(Instant.now()))
-                  .isPresent();
+              && run.dueAt().filter(Instant.now()::isAfter).isPresent();
       case DEFINED, STOPPED, VOID, FINISHED -> false;
     };
   }
@@ -273,6 +271,10 @@ public record RunStatus(
     boolean isSpare = !own.hasExactSums() || !run.isUnblinding();
     if (own.mayLackKeepers() && isSpare) {
       return waits + patience(own);
+    }
+    long keepers = own.keepers().stream().filter(name -> !late.contains(name)).count();
+    if (keepers < DefinitionRules.MIN_KEEPERS && !own.allPartnersKeep()) {
+      waits += "A run needs two keepers; 'coppice invite --keeper NAME' invites another. ";
     }
     if (survivesWithdrawal(run)) {
       return waits

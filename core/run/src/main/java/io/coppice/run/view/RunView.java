@@ -30,6 +30,8 @@ import io.coppice.schemas.AgentAbsent;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
+import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.LogKeys;
@@ -729,6 +731,25 @@ public final class RunView implements AutoCloseable {
     RunState state = records.state();
     return newestRound()
         .filter(round -> !state.isOver() && round.getRound() > state.lastClosedRound());
+  }
+
+  /**
+   * When the open round is overdue. If stragglers have used up its time, the keepers get as much
+   * again.
+   */
+  Optional<Instant> dueAt() {
+    Optional<Instant> named =
+        records
+            .state()
+            .named()
+            .filter(list -> isUnblinding() && list.getReason() == CloseReason.DEADLINE)
+            .map(ContributorsNamed::getNamedAt);
+    return openRound()
+        .map(
+            round ->
+                named
+                    .orElse(round.getOpenedAt())
+                    .plus(Duration.between(round.getOpenedAt(), round.getDeadlineAt())));
   }
 
   /**
