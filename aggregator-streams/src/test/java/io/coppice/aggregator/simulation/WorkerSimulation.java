@@ -22,12 +22,15 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
+import io.coppice.schemas.Unblinding;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import io.micrometer.core.instrument.Counter;
@@ -83,6 +86,7 @@ final class WorkerSimulation implements AutoCloseable {
     AGGREGATOR_CRASH(10),
     AGENT_LEAVES(50),
     SECOND_LIST(100),
+    RECEIPT_WITHHELD(100),
     CACHE_LOST(200),
     CACHE_WRONG(300);
 
@@ -143,9 +147,24 @@ final class WorkerSimulation implements AutoCloseable {
     assertThat(processes).extracting(p -> p.name).as("workers that never finish").isEmpty();
     checkOneListPerRound();
     checkRecords();
+    checkReceipts();
     audit();
     checkStoredModels();
     checkThatRestartsWriteNothing();
+  }
+
+  /** Plays a history without faults, except that a keeper dies before its first receipt. */
+  void playLosing(String keeper) throws InterruptedException {
+    faults.clear();
+    log.write(Topic.RUNS, run.id(), run.definition());
+    workers.names().forEach(this::start);
+    while (unblindings().noneMatch(answer -> answer.getAgentId().equals(keeper))) {
+      advance(1);
+    }
+    remove(keeper);
+    advance(MAX_HEALING_STEPS);
+    assertThat(receipts()).noneMatch(receipt -> receipt.getKeeper().equals(keeper));
+    audit();
   }
 
   private void advance(int steps) {
@@ -203,7 +222,8 @@ final class WorkerSimulation implements AutoCloseable {
   }
 
   private void start(String name) {
-    processes.add(process(name, UnaryOperator.identity()));
+    processes.add(
+        process(name, run.keepers().contains(name) ? this::mayWithhold : UnaryOperator.identity()));
   }
 
   private SimulatedProcess process(String name, UnaryOperator<Entry> view) {
@@ -284,6 +304,17 @@ final class WorkerSimulation implements AutoCloseable {
     Files.write(file, ByteBuffer.wrap(bytes).putLong(end, checksum.getValue()).array());
   }
 
+  private Entry mayWithhold(Entry e) {
+    return e.topic() == Topic.METRICS && strikes(Fault.RECEIPT_WITHHELD)
+        ? new Entry(e.topic(), e.partition(), e.offset(), e.timestamp(), "another-run", null)
+        : e;
+  }
+
+  private void remove(String name) {
+    processes.stream().filter(p -> p.name.equals(name)).forEach(SimulatedProcess::kill);
+    processes.removeIf(p -> p.name.equals(name));
+  }
+
   private void freeze(SimulatedProcess process) {
     note(process.name + " freezes");
     process.frozenUntil = step + random.nextInt(150);
@@ -295,8 +326,7 @@ final class WorkerSimulation implements AutoCloseable {
     Map<String, Agent> others = state().agents().headMap(spare);
     if (others.values().stream().anyMatch(Agent::getMissing)) {
       note(spare + " leaves");
-      processes.stream().filter(p -> p.name.equals(spare)).forEach(SimulatedProcess::kill);
-      processes.removeIf(p -> p.name.equals(spare));
+      remove(spare);
       // A restart would hide an agent that does not rejoin by itself.
       faults.removeAll(Set.of(Fault.AGENT_LEAVES, Fault.CRASH, Fault.ZOMBIE));
     }
@@ -373,6 +403,34 @@ final class WorkerSimulation implements AutoCloseable {
       }
       return view.apply(entry);
     };
+  }
+
+  private Stream<SumReceipt> receipts() {
+    return log.values(Topic.METRICS, MetricEntry.class)
+        .map(MetricEntry::getEvent)
+        .filter(SumReceipt.class::isInstance)
+        .map(SumReceipt.class::cast);
+  }
+
+  /** Each keeper of the last round has signed for all its rounds, and always the same. */
+  private void checkReceipts() {
+    for (Unblinding last : events(RoundClosed.class).toList().getLast().getUnblindings()) {
+      String keeper = last.getKeeper();
+      assertThat(
+              receipts()
+                  .filter(receipt -> receipt.getKeeper().equals(keeper))
+                  .distinct()
+                  .map(SumReceipt::getClosed))
+          .as("the receipts of " + keeper)
+          .containsExactlyElementsOf(
+              events(RoundClosed.class)
+                  .filter(
+                      round ->
+                          round.getUnblindings().stream()
+                              .anyMatch(part -> part.getKeeper().equals(keeper)))
+                  .map(RoundClosed::getDigest)
+                  .toList());
+    }
   }
 
   private void checkOneListPerRound() {

@@ -4,6 +4,7 @@ import static io.coppice.aggregator.simulation.SimulationTest.REPLAYED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.schemas.CloseReason;
+import io.coppice.schemas.DroppedSum;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.testing.Fuzzing;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,6 +54,23 @@ class WorkerSimulationTest {
         .as("an outage without noise")
         .anyMatch(
             round -> round.getUnblindings().size() == 2 && round.getContributors().size() == 3);
+  }
+
+  @Test
+  @Tag("slow")
+  void onlyTheKeeperThatDiesBeforeItsReceiptCountsAsSilent() throws InterruptedException {
+    String lost = SimulatedRun.PARTNERS.getFirst();
+    try (WorkerSimulation noisy = new WorkerSimulation(11, disks)) {
+      noisy.playLosing(lost);
+
+      assertThat(
+              noisy
+                  .events(RoundClosed.class)
+                  .map(RoundClosed::getDropped)
+                  .filter(Objects::nonNull)
+                  .map(DroppedSum::getSilentKeepers))
+          .containsExactly(List.of(lost));
+    }
   }
 
   private List<String> play(long seed) throws IOException {
