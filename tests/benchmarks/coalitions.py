@@ -17,7 +17,8 @@ from meters import Proxy, free_port
 
 SIDE = 81
 WEIGHTS = (SIDE * SIDE + 1) * 300 + 301 * 100 + 101 * 2
-OPTIONS = f"--data pictures.npz --model mlp --pruning none --set model.input=1x{SIDE}x{SIDE} --set evaluation.patience=0"
+NETWORK = f"--model mlp --set model.input=1x{SIDE}x{SIDE}"
+OPTIONS = f"{NETWORK} --data pictures.npz --pruning none --set evaluation.patience=0"
 
 
 class Coalition:

@@ -10,8 +10,10 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.testing.Await;
+import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -65,12 +67,14 @@ class AbsentPartnersTest extends CoalitionStory {
           });
     }
     trainer(() -> {}).save(operator.file("net.npz"));
-    assertThat(
-            start(
-                "--run field --rounds 17 --local-steps 1 --batch 50 --model "
-                    + operator.file("net.npz")
-                    + QUORUM))
-        .contains("east-keeper, west-keeper must stay online");
+    String plan =
+        start(
+            "--run field --rounds 17 --local-steps 1 --batch 50 --model "
+                + operator.file("net.npz")
+                + QUORUM);
+    ShownOutput.in("docs/thin-links.md", "must stay online")
+        .varying("field-1", "1m")
+        .assertPrinted(plan);
     EventLog log = openLog();
     TrainingPlan run = TrainingPlans.find(log, Optional.of("field")).orElseThrow();
 
@@ -96,6 +100,8 @@ class AbsentPartnersTest extends CoalitionStory {
           .as("twelve sums, and up to two updates")
           .isLessThan((long) ((12 * 1.5 + 2 * 2) * WEIGHTS));
     }
+    Path keys = directory.resolve("east-keeper/east-keeper/keeper/field.keys");
+    byte[] memory = Files.readAllBytes(keys);
     allowedRounds = Integer.MAX_VALUE;
     awaitEnd("field");
 
@@ -106,6 +112,18 @@ class AbsentPartnersTest extends CoalitionStory {
     assertThat(returned).isEqualTo(nodes.get("a").awaitParameters("field"));
     assertThat(command("audit verify field"))
         .containsPattern("d in \\d+ of 17 \\(rounds .*3 to 1[23], 15 to 16\\)");
+
+    assertThat(start("--run next --from field --rounds 1")).contains("any 3 of its 4 partners");
+    awaitEnd("next");
+
+    // A keeper that was switched off at the end finds the run archived.
+    Await.until("the keeper leaves", () -> !Files.exists(keys), () -> "");
+    Machine east = List.copyOf(joins.keySet()).getFirst();
+    joins.get(east).kill();
+    Files.write(keys, memory);
+    command("run archive field --out", operator.file("archive"));
+    reboot(east);
+    Await.until("it deletes its keys", () -> !Files.exists(keys), joins.get(east)::output);
   }
 
   @Test
@@ -139,7 +157,10 @@ class AbsentPartnersTest extends CoalitionStory {
       assertThat(joins.get(device).output()).contains("Partners were missing from the sums:");
     }
     assertThat(joins.get(devices.getFirst()).output())
-        .contains("(keeper without data)", "Do you accept that others may learn your update?");
+        .contains("(keeper without data)", "should run no keeper without data");
+    ShownOutput.in("docs/consent.md", "Do you accept that others")
+        .varying("field-1")
+        .assertPrinted(joins.get(devices.getFirst()).output());
   }
 
   private static void awaitSubmission(EventLog log, TrainingPlan run, String agent, int round) {

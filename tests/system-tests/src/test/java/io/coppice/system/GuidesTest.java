@@ -116,6 +116,14 @@ class GuidesTest extends CoalitionStory {
 
   private void thinLinks() throws IOException {
     try (Guide guide = new Guide("docs/thin-links.md")) {
+      for (String command :
+          List.of(
+              "coppice invite --keeper east west",
+              "coppice join east-keeper.invitation",
+              "coppice join pump-a.invitation --data readings.csv --no-keeper",
+              "coppice run start --run field-1 --schema schema.yaml --quorum 3 --watch")) {
+        guide.skip(command, "it needs four partners, so AbsentPartnersTest plays that story");
+      }
       operator.shell(guide.next("run start"));
       agree("rounds 3");
       awaitEnd("tumours-4");
