@@ -1,6 +1,7 @@
 """Adds 0.01 to each weight in each round, and starts fast: counting.py INVITATION WEIGHTS [RUN], or save
 
-In round FAULTY_ROUND, it adds 1.51 instead. If ACCEPTS names its directory, it first accepts RUN's weights.
+In round FAULTY_ROUND, it adds 1.51 instead, and in FAILING_ROUND, it raises an error.
+If ACCEPTS names its directory, it first accepts RUN's weights.
 """
 
 import os
@@ -16,6 +17,8 @@ class Counting:
         return [np.zeros((2, int(sys.argv[2])))]
 
     def fit(self, parameters, config):
+        if config["server_round"] - 1 == int(os.environ.get("FAILING_ROUND", "-9")):
+            raise OSError("the disk is gone")
         is_faulty = config["server_round"] - 1 == int(os.environ.get("FAULTY_ROUND", "-9"))
         return [parameters[0] + (1.51 if is_faulty else 0.01)], 50, {}
 

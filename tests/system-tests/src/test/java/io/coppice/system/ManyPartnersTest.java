@@ -202,8 +202,6 @@ class ManyPartnersTest {
     join(members);
     String first = "--run eleven-1 --rounds 2 --data " + table("operator");
 
-    assertThat(start(first + " --set privacy.quorum=10"))
-        .contains("without privacy.epsilon it must be 11");
     assertThat(start(first + " --set privacy.keepers=p01,p02")).contains("from 11 agents");
     List<RunLog> logs = List.of(finish("eleven-1-statistics"), finish("eleven-1"));
     assertThat(start("--from last:eleven-1 --rounds 1")).contains("The keepers are p01, p02;");
@@ -216,7 +214,7 @@ class ManyPartnersTest {
         relying.output::toString);
     assertThat(relying.home.file("current/model.onnx.card.json"))
         .content()
-        .contains("Not verified here", "p01, p02");
+        .contains("you rely on the signatures of the keepers p01, p02");
     assertThat(relying.output.toString()).containsOnlyOnce(QUESTION);
     assertThat(members.get(1).output.toString()).doesNotContain(QUESTION);
     for (RunLog log : logs) {

@@ -60,7 +60,7 @@ class OutagesTest extends CoalitionStory {
         .contains("is dropped, because east did not unblind its sum in time.")
         .contains("the run trains without east.");
     assertThat(command("audit verify stay"))
-        .containsPattern("east in \\d+ of \\d+, .*west in \\d+ of");
+        .containsPattern("east in \\d+ of \\d+ \\(rounds .*west in \\d+ of");
     assertThat(command("result stay --out", operator.file("result"))).contains("Dropped rounds");
     String dropped =
         command("run watch stay").replaceFirst("(?s).*?Round (\\d+) is dropped.*", "$1");

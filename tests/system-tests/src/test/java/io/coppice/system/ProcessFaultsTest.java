@@ -276,7 +276,7 @@ class ProcessFaultsTest {
     TrainingPlan run = definePrivate("keeper-killed", 3, partners);
     try (PrivateAgent agent = new PrivateAgent(cluster, run, PRIVATE_AGENT)) {
       agent.answer(0);
-      cluster.await(run, "round 0 is closed", log -> log.hasClosed(0));
+      cluster.await(run, "the keeper has committed its receipt", log -> log.hasReceipt("west", 0));
       Line.Condition line = cluster.brokers().line(ProcessCluster.KEEPER);
       line.hold(ApiKeys.END_TXN);
       agent.answer(1);

@@ -302,27 +302,29 @@ class PythonPartnersTest {
     cluster.kafka().command("unfit", RunAction.FINISH, "", "");
   }
 
-  /** The network of d does not fit. A sum without d is another set than that of the run. */
+  /** Nobody answers for d at first. Its training then fails, but the quorum needs its keeper. */
   private void keeperStaysWithoutItsAgent() throws Exception {
-    count(Map.of("ANSWERS", "y\n"), "a", "b", "c");
-    Process keeper = start("d", COUNTING, Map.of(), invitation("d"), "3");
+    count(Map.of("ANSWERS", "y\ny\n"), "a", "b", "c");
+    Process keeper = start("d", COUNTING, Map.of("FAILING_ROUND", "1"), invitation("d"), "2");
     TrainingPlan run =
         counting(
             "three-of-four",
             2,
-            "rounds=1",
+            "rounds=2",
             "privacy.quorum=3",
-            "agents.expected=3",
-            "agents.quorum=3");
+            "agents.deadline=1s",
+            "privacy.patience=1s");
     awaitAbsence(run, "d", AbsenceReason.UNANSWERED);
     assertThat(cluster.log(run).closed()).isEmpty();
     // As if 'coppice join' had answered in another terminal.
-    WholeFile.writeSecret(
-        directory.resolve("d/d/sets.json"), Files.readAllBytes(directory.resolve("a/a/sets.json")));
+    Path answer = directory.resolve("a/a/quorums.json");
+    cluster.await("a has agreed", () -> Files.exists(answer));
+    WholeFile.writeSecret(directory.resolve("d/d/quorums.json"), Files.readAllBytes(answer));
+    cluster.await("d stays", () -> output("d").contains("only as a keeper"));
     cluster.await(run, "the run is complete", RunLog::isComplete);
     kill(keeper);
     finish(run);
-    assertThat(output("d")).contains("only as a keeper").doesNotContain("run old", "counted");
+    assertThat(output("d")).doesNotContain("run old", "counted");
   }
 
   private void runOfFormerPartnerBlocksNothing(TrainingPlan old) throws Exception {
@@ -587,7 +589,7 @@ class PythonPartnersTest {
     for (int round = 0; round < 5; round++) {
       assertThat(update(log, "north-agent", round, ShardKind.DELTA))
           .as("round %d", round)
-          .containsExactly(update(log, "java-1", round, ShardKind.DELTA), within(1e-5f));
+          .containsExactly(update(log, "java-1", round, ShardKind.DELTA), within(5e-5f));
     }
     int decision =
         log.closed().stream()

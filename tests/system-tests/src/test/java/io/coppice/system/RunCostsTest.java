@@ -69,9 +69,11 @@ class RunCostsTest {
       assertThat(costs.log()).isCloseTo(bytes(log, Topic.values()), withinPercentage(10));
       assertThat(3 * (partner.up() - overhead.up()))
           .isCloseTo(bytes(log, Topic.UPDATES), withinPercentage(10));
-      // A keeper reads the four of six updates that others have sent.
+      // A keeper reads a third of the four in six updates that others have sent.
       double checked =
-          run.isPrivate() ? bytes(log, Topic.UPDATES) * 4 / 6 + bytes(log, Topic.IMPORTANCE) : 0;
+          run.isPrivate()
+              ? bytes(log, Topic.UPDATES) * 4 / 6 / 3 + bytes(log, Topic.IMPORTANCE)
+              : 0;
       assertThat(partner.down() - overhead.down())
           .isCloseTo(bytes(log, Topic.AGGREGATES, Topic.MASKS) + checked, withinPercentage(10));
     }

@@ -12,10 +12,12 @@ import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunFinished;
+import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.Summands;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.UpdateRejected;
@@ -219,6 +221,16 @@ final class RunLog implements AutoCloseable {
   boolean hasSubmitted(String agent, int round) {
     return submissions().stream()
         .anyMatch(s -> s.getAgentId().equals(agent) && s.getRound() == round);
+  }
+
+  boolean hasReceipt(String keeper, int round) {
+    return records(Topic.METRICS).stream()
+        .anyMatch(
+            record ->
+                record.value() instanceof MetricEntry entry
+                    && entry.getEvent() instanceof SumReceipt receipt
+                    && receipt.getKeeper().equals(keeper)
+                    && receipt.getRound() == round);
   }
 
   /** Rounds in which an agent's update counts. */

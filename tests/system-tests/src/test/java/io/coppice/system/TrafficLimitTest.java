@@ -25,11 +25,11 @@ class TrafficLimitTest extends CoalitionStory {
           "west");
       long before = proxy.bytes();
 
-      assertThat(start("--run thin --rounds 12 --max-traffic 1.5MB --data " + PATIENTS))
+      assertThat(start("--run thin --rounds 12 --max-traffic 1.1MB --data " + PATIENTS))
           .contains("PruneFL starts at density");
       joins.values().forEach(join -> join.await("common model of thin"));
 
-      assertThat((proxy.bytes() - before) / 3).isBetween(1_050_000L, 1_500_000L);
+      assertThat((proxy.bytes() - before) / 3).isBetween(770_000L, 1_100_000L);
     }
     assertThat(command("audit verify thin")).contains("is verified");
     assertThat(command("audit explain thin --round 0")).contains("probes stayed", "bit for bit");
