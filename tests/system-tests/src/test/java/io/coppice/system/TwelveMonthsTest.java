@@ -314,14 +314,12 @@ class TwelveMonthsTest extends CoalitionStory {
 
   private void westLeaves() throws Exception {
     // The operator tries to get a sum without west, in a run of all four.
-    joins.get(west).signal("STOP");
-    start("--from last:tumours-1 --set privacy.quorum=3");
-    command("run stop tumours-8");
-    joins.get(west).signal("CONT");
-    awaitStatus("tumours-8", "joined      4");
-    command("run exclude tumours-8 --agent west-agent");
-    command("run resume tumours-8");
-    awaitAbsent("tumours-8", "west", "the owner has not answered");
+    start("--from last:tumours-1 --quorum 3");
+    for (Machine hospital : List.of(east, south, west)) {
+      joins.get(hospital).await("Do you accept that others may learn your update?");
+      joins.get(hospital).answer("no");
+    }
+    awaitStatus("tumours-8", "the owner has not agreed to these partners, keepers or quorum");
     joins.remove(west).kill();
 
     assertThat(operator.run("invite", "--withdraw", "west"))
