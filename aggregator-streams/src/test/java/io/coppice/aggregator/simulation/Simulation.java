@@ -311,8 +311,8 @@ final class Simulation {
   /** Without further faults, every run must end. */
   private void heal() {
     note("healing");
-    for (int step = 0; step < MAX_HEALING_STEPS; step++) {
-      log.now += DEADLINE / 10;
+    for (int step = 0; step < 2 * MAX_HEALING_STEPS; step++) {
+      log.now += step == MAX_HEALING_STEPS ? longestWaitOfQuorum() : DEADLINE / 10;
       settle();
       for (SimulatedRun run : runs) {
         run.follow();
@@ -330,6 +330,18 @@ final class Simulation {
         .extracting(run -> run.run.id() + " " + run.state.progress() + run.state.participants())
         .as("runs that never end")
         .isEmpty();
+  }
+
+  /**
+   * A quorum waits once for a partner that is gone, at most as long as its last round with all
+   * partners took. That round may have included a long pause.
+   */
+  private long longestWaitOfQuorum() {
+    return runs.stream()
+        .filter(run -> run.run.hasNoiselessQuorum())
+        .mapToLong(run -> run.state.progress().getFullRoundMillis())
+        .max()
+        .orElse(0);
   }
 
   /** Lets all tasks work until they have read everything. */
