@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from coppice.bridge import Bridge
-from coppice.child import Child
-from coppice.flower import WRAP, Config, FlowerTrainer, NumPyClient
-from coppice.flower_app import AppTrainer, ClientApp, as_numpy, is_app
+from coppice._flower.app import AppTrainer, ClientApp, as_numpy, is_app
+from coppice._flower.client import WRAP, Config, FlowerTrainer, NumPyClient
+from coppice._pipe.bridge import Bridge
+from coppice._pipe.child import Child
+from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 from coppice.reading import open_run
 from coppice.refused import Refused, SuspectModel
 from coppice.table import Table
-from coppice.trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 
 if TYPE_CHECKING:
     import torch
     from torch.utils.data import Dataset
 
-    from coppice.training import Test
+    from coppice._torch.trainer import Test
 
 __all__ = ["Refused", "SuspectModel", "Table", "evaluate", "join", "open", "save"]
 
@@ -51,41 +51,45 @@ def join(
     """Trains a network together with others, on your own data. Takes part in all runs that fit the network.
 
     Returns when a run is finished, and no other one needs you. Then the model has the weights of the run that finished
-    first. For a client, they are returned as a list of NumPy arrays, in the order of the operator's file. If your
-    script is stopped, start it again: it resumes all runs.
+    first. If your script is stopped, start it again: it resumes all runs.
 
-    invitation -- the file that you have from the operator
-    model      -- any network; frozen parameters do not travel, and must equal the operator's
-    data       -- your samples: a data set with a length and samples by index, or a coppice.Table
-    train      -- your training loop. Each round calls train(model, data) with the samples that the run may use, so
-                  build your loader from that argument. A parameter named round gets the round's number, from 0. If
-                  the function returns a float, that is shown as its loss. It rules out differential privacy
-    loss       -- instead of train, lets Coppice train with plain SGD on pairs of input and target;
-                  loss(outputs, targets) is the mean over a batch
-    step       -- instead of loss, for other data than pairs: step(model, batch) gives the loss of a batch
-    device     -- where to train, such as "cuda"; by default, where the model is
-    test       -- test(model) returns named numbers, such as {"dice": 0.8}; with loss or step, it may be a data set
-                  instead. The scores are printed. In private runs, they never leave this machine
-    client     -- instead of all these: your ClientApp or NumPyClient of Flower
-    run_config -- for a ClientApp: values that differ from those in its pyproject.toml
-    node_config -- for a ClientApp, such as {"partition-id": 0, "num-partitions": 3}
-    run        -- the id of the run whose weights you want
-    open_runs  -- also takes part in runs that are not private; there, everybody can read your updates
-    max_epsilon -- how much all runs with differential privacy together may reveal about one sample, such as 8, "none"
-                  or "8 always" (then you stay away from other runs); later starts remember it; by default, you
-                  are asked
-    keeper     -- False runs no keeper in new runs. That saves traffic, but you rely on the other keepers; later starts
-                  remember it
-    quorum     -- accepts runs without noise that continue with only so many partners, although others may then learn
-                  your update; "all" takes that back; later starts remember it; by default, you are asked
-    directory  -- keeps your key and your answers; by default, your name in the invitation
-    proxy      -- such as http://user:password@proxy:3128; later starts remember it; "" for that of HTTPS_PROXY
+    Args:
+        invitation: The file that you have from the operator.
+        model: Any network. Frozen parameters are not sent, and must equal the operator's.
+        data: Your samples: a data set with a length and samples by index, or a coppice.Table.
+        train: Your training loop. Each round calls train(model, data) with the samples that the run may use, so build
+            your loader from that argument. A parameter named round gets the round's number, from 0. If the function
+            returns a float, that is shown as its loss. It rules out differential privacy.
+        loss: Instead of train, lets Coppice train with plain SGD on pairs of input and target. loss(outputs, targets)
+            is the mean over a batch.
+        step: Instead of loss, for other data than pairs. step(model, batch) gives the loss of a batch.
+        device: Where to train, such as "cuda". By default, the model stays where it is.
+        test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
+            instead. The scores are printed. In private runs, they never leave this machine.
+        client: Instead of all these, your ClientApp or NumPyClient of Flower.
+        run_config: For a ClientApp, values that differ from those in its pyproject.toml.
+        node_config: For a ClientApp, such as {"partition-id": 0, "num-partitions": 3}.
+        run: The id of the run whose weights you want.
+        open_runs: Also takes part in runs that are not private. There, everybody can read your updates.
+        max_epsilon: How much all runs with differential privacy together may reveal about one sample, such as 8 or
+            "none". With "8 always", you also stay away from runs without noise. Later starts remember it. By default,
+            you are asked.
+        keeper: False runs no keeper in new runs. That saves traffic, but you rely on the other keepers. Later starts
+            remember it.
+        quorum: Accepts runs without noise that continue with only so many partners, although others may then learn
+            your update. "all" takes that back. Later starts remember it. By default, you are asked.
+        directory: Keeps your key and your answers. By default, it is your name in the invitation.
+        proxy: Such as http://user:password@proxy:3128, or "" for that of HTTPS_PROXY. Later starts remember it.
 
-    Raises Refused if the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
-    or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not catch it.
+    Returns:
+        For a client, the weights as a list of NumPy arrays, in the order of the operator's file. Otherwise None.
 
-    Raises SuspectModel, a kind of Refused, after a run whose mean update was far longer than your own. The model then
-    has the weights that it had before this call.
+    Raises:
+        Refused: If the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
+            or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not
+            catch it.
+        SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own. The model then
+            has the weights that it had before this call.
     """
     trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config, train)
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
@@ -107,7 +111,7 @@ def _restored_if_suspect(model: "torch.nn.Module | None") -> Iterator[None]:
     if model is None:
         yield
         return
-    from coppice.network import Network
+    from coppice._torch.network import Network
 
     network = Network(model)
     before = network.vector()
@@ -137,17 +141,26 @@ def evaluate(
     All who follow the run see the figures. In the end, the model has the trained weights. If your script is stopped,
     start it again: it tests no model twice.
 
-    directory -- that of 'coppice host', such as coalition
-    model     -- the same network as that of the partners
-    data      -- your test data, as pairs of input and target
-    test      -- instead of data and loss: test(model) returns named numbers, which are printed. If "loss" and "samples"
-                 are among them, these two and "accuracy" are published, too
-    run       -- a run's id; without it, the newest run
+    Args:
+        directory: That of 'coppice host', such as coalition.
+        model: The same network as that of the partners.
+        data: Your test data, as pairs of input and target.
+        loss: loss(outputs, targets) is the mean over a batch.
+        step: Instead of loss, for other data than pairs. step(model, batch) gives the loss of a batch.
+        device: Where to compute, such as "cuda". By default, the model stays where it is.
+        test: Instead of data and loss, test(model) returns named numbers, which are printed. If "loss" and "samples"
+            are among them, these two and "accuracy" are published, too.
+        client: Instead of all these, your ClientApp or NumPyClient of Flower.
+        run_config: For a ClientApp, values that differ from those in its pyproject.toml.
+        node_config: For a ClientApp, such as {"partition-id": 0, "num-partitions": 3}.
+        run: A run's id. By default, the newest run.
 
-    The others are those of coppice.join.
+    Returns:
+        For a client, the trained weights as a list of NumPy arrays. Otherwise None.
 
-    Raises Refused if the arguments are unusable, the directory has no such run, or your network does not fit the run.
-    Ctrl-C raises it, too.
+    Raises:
+        Refused: If the arguments are unusable, the directory has no such run, or your network does not fit the run.
+            Ctrl-C raises it, too.
     """
     trainer: Trainer
     if test is None:
@@ -155,9 +168,9 @@ def evaluate(
     elif model is None or any(given is not None for given in (data, loss, step, client)):
         raise Refused("test= needs model=, and replaces data, loss, step and client: leave those out.")
     else:
-        from coppice.training import TorchTrainer
+        from coppice._torch.trainer import TorchTrainer
 
-        trainer = TorchTrainer(model, None, None, device, test)
+        trainer = TorchTrainer(model, None, device, test)
     return Bridge(trainer).serve(Child("evaluate", directory=directory, run=run))
 
 
@@ -180,12 +193,12 @@ def _trainer(
         return FlowerTrainer(client)
     if model is None or data is None or not (train or loss or step):
         raise Refused("Give model, data, and train or loss; or give a client.")
-    from coppice.own_loop import LoopTrainer
-    from coppice.training import TorchTrainer
+    from coppice._torch.own_loop import LoopTrainer
+    from coppice._torch.sgd import SgdTrainer
 
     if train:
         return LoopTrainer(model, data, train, device, test)
-    return TorchTrainer(model, data, loss, device, test, step)
+    return SgdTrainer(model, data, loss, device, test, step)
 
 
 def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str]) -> None:
@@ -194,11 +207,16 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     The file is compressed, so the zeros of a pruned network take little space.
 
     Of frozen tensors, only names and digests are written. With them, partners check that they hold the same values.
-    A module's embedding tables are marked, so that no run prunes them. A state_dict does not show which they are.
 
-    A client of Flower has them in get_parameters({}). For a ClientApp, give its state_dict or ArrayRecord.
+    Args:
+        model: A module, a state_dict, or a list of arrays. Only a module shows its embedding tables, which are then
+            never pruned. A client of Flower has its arrays in get_parameters({}); for a ClientApp, give its state_dict
+            or ArrayRecord.
+        file: The name must end with .npz.
 
-    Raises Refused for any other kind of model, and OSError if the file cannot be written.
+    Raises:
+        Refused: For any other kind of model or file.
+        OSError: If the file cannot be written.
     """
     if isinstance(model, list):
         np.savez_compressed(file, *(np.asarray(array, np.float32) for array in model))
@@ -210,7 +228,7 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     elif not hasattr(model, "state_dict"):
         raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
     else:
-        from coppice.network import Network
+        from coppice._torch.network import Network
 
         network = Network(model)
         vector = network.vector()

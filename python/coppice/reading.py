@@ -5,11 +5,11 @@ import weakref
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from coppice.bridge import floats
-from coppice.child import Child, Message
+from coppice._pipe.bridge import floats
+from coppice._pipe.child import Child, Message
+from coppice._trainer import Record, figures
 from coppice.refused import Refused
 from coppice.table import Table, encode
-from coppice.trainer import Record, figures
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -84,7 +84,8 @@ class OpenedRun:
     def predict(self, model: "torch.nn.Module", table: Table) -> "torch.Tensor":
         """A model's outputs for a raw table, [rows, outputs]. Leaves the model in eval mode.
 
-        Raises Refused if the run has no columns, or the table lacks one.
+        Raises:
+            Refused: If the run has no columns, or the table lacks one.
         """
         import torch
 
@@ -99,7 +100,8 @@ class OpenedRun:
     def probabilities(self, logits: "torch.Tensor") -> "torch.Tensor":
         """The probability of each class, [samples, classes], corrected for the run's class weights.
 
-        logits -- of its model before the softmax, [samples, classes]; or one per sample, before a sigmoid
+        Args:
+            logits: The model's outputs before the softmax, [samples, classes]; or one per sample, before a sigmoid.
         """
         import torch
 
@@ -109,13 +111,19 @@ class OpenedRun:
         return (logits - logits.new_tensor(self.odds or [1]).log()).softmax(1)
 
     def load(self, model: "torch.nn.Module", after: int | None = None) -> "dict[str, torch.Tensor]":
-        """Gives a network the newest weights of the run, or those after a round. Returns its state_dict.
+        """Gives a network the weights of the run. Those that coppice.join holds back are loaded with a warning.
 
-        Suspect weights, which coppice.join holds back, are loaded with a warning.
+        Args:
+            model: The run's network.
+            after: A round, from 0. By default, the newest one.
 
-        Raises Refused if the run has another network, or if the log has no model of that round that verifies.
+        Returns:
+            The model's state_dict.
+
+        Raises:
+            Refused: If the run has another network, or if the log has no model of that round that verifies.
         """
-        from coppice.network import Network, frozen_fault
+        from coppice._torch.network import Network, frozen_fault
 
         if not self.definition.get("model"):
             raise Refused(f"Run {self.id} has a network of Coppice: get it with 'coppice model export {self.id}'.")
@@ -132,7 +140,8 @@ class OpenedRun:
 
         Then coppice.join returns them, and runs that continue from them are no longer suspect.
 
-        Raises Refused unless the run was opened in a partner's directory.
+        Raises:
+            Refused: Unless the run was opened in a partner's directory.
         """
         self.reader.read("accept", run=self.id)
 
@@ -150,12 +159,15 @@ def frame(index: str, rows: list[Record]) -> "pd.DataFrame":
 
 
 def open_run(path: str | os.PathLike[str], run: str | None = None) -> OpenedRun:
-    """Opens a run: the newest one, unless its id is given.
+    """Opens a run, to look at its rounds and scores, or to load its weights.
 
-    path -- the directory that coppice.join or 'coppice join' keeps for a partner, such as clinic-a; that of
-            'coppice host'; or a bundle of 'coppice audit export'
+    Args:
+        path: The directory that coppice.join or 'coppice join' keeps for a partner, such as clinic-a; that of
+            'coppice host'; or a bundle of 'coppice audit export'.
+        run: A run's id. By default, the newest run.
 
-    Raises Refused if the path is none of these, or has no such run.
+    Raises:
+        Refused: If the path is none of these, or has no such run.
     """
     reader = Reader(Path(path).resolve())
     fields, _ = reader.read("open", run=run)

@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
+from coppice._trainer import Floats, Record
 from coppice.refused import Refused
-from coppice.trainer import Floats, Record
 
 MIN_PEOPLE = 5
 MISSING = {"", "?", "na", "n/a", "nan", "null", "#n/a", "#na", "<na>", "\\n", "#value!", "#div/0!"}
@@ -19,10 +19,12 @@ NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?")
 class Table:
     """A copy of a raw table, for data= and test=. Each run prepares it as its data.columns say.
 
-    cells   -- a DataFrame, or a mapping from names to columns; one row for each person
-    targets -- what your loss takes, [rows, ...]; not needed to predict
+    Args:
+        cells: A DataFrame, or a mapping from names to columns. It has one row for each person.
+        targets: What your loss takes, [rows, ...]. They are not needed to predict.
 
-    Raises Refused if their lengths differ.
+    Raises:
+        Refused: If their lengths differ.
     """
 
     def __init__(self, cells: Any, targets: Any = None) -> None:
@@ -43,7 +45,7 @@ class Table:
 def encode(table: Table, definition: Record, among: Sequence[int] | None = None) -> Floats:
     """The inputs, [rows, inputs]. Raises ValueError if the run's columns do not fit.
 
-    among -- first rounds the cells, so that five of these rows share each result
+    With among, the cells are rounded first, so that five of those rows share each result.
     """
     columns = (definition.get("data") or {}).get("columns", [])
     if not columns or len({_text(column["name"]) for column in columns}) < len(columns):

@@ -6,12 +6,12 @@ import torch
 from test_training import cross_entropy, work
 from torch.utils.data import TensorDataset
 
-from coppice.anonymity import Anonymity
-from coppice.training import TorchTrainer
+from coppice._privacy.anonymity import Anonymity
+from coppice._torch.sgd import SgdTrainer
 
 
-def private(inputs: torch.Tensor, targets: torch.Tensor) -> TorchTrainer:
-    trainer = TorchTrainer(torch.nn.Linear(2, 3), TensorDataset(inputs, targets), cross_entropy, "cpu", None)
+def private(inputs: torch.Tensor, targets: torch.Tensor) -> SgdTrainer:
+    trainer = SgdTrainer(torch.nn.Linear(2, 3), TensorDataset(inputs, targets), cross_entropy, "cpu", None)
     trainer.hashes(b"secret")
     trainer.hide_rare_values(range(len(inputs)))
     return trainer

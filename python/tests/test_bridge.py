@@ -8,9 +8,9 @@ import torch
 from test_training import cross_entropy, samples
 
 import coppice
-from coppice.bridge import prepared
-from coppice.terminal import read_answer
-from coppice.training import TorchTrainer
+from coppice._pipe.bridge import prepared
+from coppice._pipe.terminal import read_answer
+from coppice._torch.sgd import SgdTrainer
 
 
 @pytest.mark.parametrize("nobody", [EOFError, NotImplementedError])  # a script without a terminal, and a notebook
@@ -32,14 +32,14 @@ def test_withdrawn_question_leaves_the_input_to_the_next(monkeypatch: pytest.Mon
 
 
 def test_another_network_is_refused() -> None:
-    trainer = TorchTrainer(torch.nn.Linear(4, 3, bias=False), samples(), cross_entropy, "cpu", None)
+    trainer = SgdTrainer(torch.nn.Linear(4, 3, bias=False), samples(), cross_entropy, "cpu", None)
     run = {"runId": "tumours", "model": {"tensors": [{"layer": "weight", "role": "WEIGHT", "shape": [2, 4]}]}}
     with pytest.raises(coppice.Refused, match=r"not the network of run tumours: weight is \[2, 4\] in its network"):
         prepared(trainer, run, trains=False)
 
 
 def test_another_build_is_refused(bundle: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("coppice.child.PROTOCOL", 0)
+    monkeypatch.setattr("coppice._pipe.child.PROTOCOL", 0)
     with pytest.raises(coppice.Refused, match="does not fit this build of Coppice"):
         coppice.open(bundle)
 

@@ -5,7 +5,7 @@ import copy
 import torch
 from torch import nn
 
-from coppice.compact import without_cut_units
+from coppice._torch.compact import without_cut_units
 
 
 class Block(nn.Module):

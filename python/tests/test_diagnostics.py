@@ -5,7 +5,7 @@ import json
 import logging
 from logging.handlers import BufferingHandler
 
-from coppice.child import NUMBER, Child
+from coppice._pipe.child import NUMBER, Child
 
 
 def test_a_warning_is_printed_and_logged_with_its_code(capsys):

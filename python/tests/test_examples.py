@@ -10,15 +10,15 @@ import pytest
 import torch
 
 import coppice
-from coppice.own_loop import LoopTrainer
-from coppice.trainer import Work
-from coppice.training import TorchTrainer
+from coppice._torch.own_loop import LoopTrainer
+from coppice._torch.sgd import SgdTrainer
+from coppice._trainer import Work
 
 
 def alone(losses: list[float], rate: float) -> Callable[..., None]:
     """Stands for coppice.join: runs the local part of some rounds."""
     def join(invitation: str, *, model: torch.nn.Module, data: Any, loss: Any = None, train: Any = None) -> None:
-        trainer = LoopTrainer(model, data, train, None, None) if train else TorchTrainer(model, data, loss, None, None)
+        trainer = LoopTrainer(model, data, train, None, None) if train else SgdTrainer(model, data, loss, None, None)
         parameters = trainer.network.vector()
         for number in range(3):
             batches = np.random.default_rng(number).integers(trainer.samples, size=(20, 50)).tolist()

@@ -9,8 +9,8 @@ import pytest
 import torch
 
 import coppice
-from coppice.flower import FlowerTrainer
-from coppice.trainer import Arrays, Work
+from coppice._flower.client import FlowerTrainer
+from coppice._trainer import Arrays, Work
 
 
 class Client:

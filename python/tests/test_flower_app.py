@@ -11,8 +11,8 @@ from flwr.client import NumPyClient
 from flwr.clientapp import ClientApp
 
 import coppice
-from coppice.flower_app import AppTrainer
-from coppice.trainer import SUFFIXES, Work
+from coppice._flower.app import AppTrainer
+from coppice._trainer import SUFFIXES, Work
 
 TENSORS = [
     {"layer": "0", "role": "WEIGHT", "shape": [2, 2]}, {"layer": "0", "role": "BIAS", "shape": [2]},

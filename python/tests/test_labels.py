@@ -4,15 +4,15 @@ import numpy as np
 import torch
 from torch.utils.data import TensorDataset
 
-from coppice.trainer import Record
-from coppice.training import TorchTrainer
+from coppice._torch.sgd import SgdTrainer
+from coppice._trainer import Record
 
 
 def answers(classes: int, swapped: bool) -> Record:
     labels = torch.arange(60) % classes
     data = TensorDataset(torch.eye(classes)[labels], classes - 1 - labels if swapped else labels)
     model = torch.nn.Linear(classes, classes, bias=False)
-    trainer = TorchTrainer(model, data, torch.nn.CrossEntropyLoss(), None, None)
+    trainer = SgdTrainer(model, data, torch.nn.CrossEntropyLoss(), None, None)
     found = trainer.test_own(np.eye(classes, dtype=np.float32).flatten()).judged.answers
     assert found
     return found

@@ -11,8 +11,8 @@ from torch import nn
 from torch.utils.data import TensorDataset
 
 import coppice
-from coppice.network import Network, frozen_fault
-from coppice.training import TorchTrainer
+from coppice._torch.network import Network, frozen_fault
+from coppice._torch.sgd import SgdTrainer
 
 
 def partly_frozen() -> nn.Module:
@@ -38,7 +38,7 @@ def test_the_frozen_tensor_that_differs_is_named(name: str, tmp_path: Path) -> N
 
 
 def test_training_must_not_change_frozen_tensors() -> None:
-    trainer = TorchTrainer(model := partly_frozen(), samples(), cross_entropy, None, None)
+    trainer = SgdTrainer(model := partly_frozen(), samples(), cross_entropy, None, None)
     model.register_forward_hook(lambda *_: setattr(model, "order", model.order + 1))
     with pytest.raises(coppice.Refused, match="has changed order, which is not sent"):
         trainer.train(work(trainer.network))
@@ -47,7 +47,7 @@ def test_training_must_not_change_frozen_tensors() -> None:
 def test_with_noise_no_buffer_carries_one_sample_to_the_next() -> None:
     model, seen = nn.Linear(4, 3), []
     model.register_buffer("counts", torch.zeros(3, dtype=torch.long))
-    trainer = TorchTrainer(model, samples(3), cross_entropy, None, None)
+    trainer = SgdTrainer(model, samples(3), cross_entropy, None, None)
     model.register_forward_hook(lambda *_: seen.append(int(model.counts.add_(1)[0])))
     trainer.train(work(trainer.network, sensitivity=1000))
     assert seen == [1, 1, 1]
@@ -67,7 +67,7 @@ class Counting(nn.Module):
 
 
 def test_reassigned_buffers_travel() -> None:
-    trainer = TorchTrainer(network().append(Counting()), samples(), cross_entropy, None, None)
+    trainer = SgdTrainer(network().append(Counting()), samples(), cross_entropy, None, None)
     asked = work(trainer.network)
     assert [trainer.train(asked).delta[-1] for _ in range(2)] == [100, 100]
     trainer.finish(asked.parameters)
@@ -77,7 +77,7 @@ def test_reassigned_buffers_travel() -> None:
 def test_a_layer_in_eval_mode_stays_there() -> None:
     model = network()
     model[1].eval()
-    trainer = TorchTrainer(model, samples(), cross_entropy, None, samples())
+    trainer = SgdTrainer(model, samples(), cross_entropy, None, samples())
     trainer.test(trainer.network.vector())
     assert not trainer.train(work(trainer.network)).delta[trainer.network.slices["1.running_mean"]].any()
 
@@ -90,7 +90,7 @@ def test_what_loss_cannot_follow_points_to_train() -> None:
             ([[{"crop": torch.zeros(4)}] * 4] * 60, cross_entropy),
             (torch.utils.data.DataLoader(samples()), cross_entropy)]:
         with pytest.raises(coppice.Refused, match="train="):
-            TorchTrainer(network(), data, loss, None, None)
+            SgdTrainer(network(), data, loss, None, None)
 
 
 def test_ignored_labels_do_not_count() -> None:
@@ -100,11 +100,11 @@ def test_ignored_labels_do_not_count() -> None:
 def test_a_frozen_convolution_takes_unscaled_pixels() -> None:
     model = nn.Sequential(nn.Conv2d(1, 1, 3).requires_grad_(False), nn.Flatten(), nn.Linear(4, 2))
     data = TensorDataset(255 * torch.rand(60, 1, 4, 4), torch.arange(60) % 2)
-    assert TorchTrainer(model, data, cross_entropy, None, None).scaling_fault() is None
+    assert SgdTrainer(model, data, cross_entropy, None, None).scaling_fault() is None
 
 
 def test_the_sample_with_a_nan_is_named() -> None:
-    trainer = TorchTrainer(network(), samples(), cross_entropy, None, None)
+    trainer = SgdTrainer(network(), samples(), cross_entropy, None, None)
     trainer.data.tensors[0][17, 2] = torch.nan
     with pytest.raises(coppice.Refused, match="sample 17 "):
         trainer.train(work(trainer.network))

@@ -10,7 +10,7 @@ import torch
 from test_training import cross_entropy, network, samples, work
 from torch.utils.data import Subset, TensorDataset
 
-from coppice.training import TorchTrainer
+from coppice._torch.sgd import SgdTrainer
 
 NOISY = {"privacy": {"epsilon": 8}, "training": {"classWeights": False}}
 
@@ -20,7 +20,7 @@ def test_every_record_adds_a_limited_part_of_its_own() -> None:
     model = torch.nn.Sequential(torch.nn.Linear(4, 8), torch.nn.LayerNorm(8), torch.nn.ReLU(), torch.nn.Linear(8, 3))
     inputs, targets = samples(6).tensors
     inputs = inputs * torch.tensor([1, 1, math.nan, 1e30, 1e3, 1]).view(-1, 1)
-    whole = TorchTrainer(model, TensorDataset(inputs, targets), cross_entropy, "cpu", None)
+    whole = SgdTrainer(model, TensorDataset(inputs, targets), cross_entropy, "cpu", None)
     asked = work(whole.network, mask=np.arange(len(whole.network)) % 3 > 0, sensitivity=1000.0)
     parts = []
     for i in range(6):
@@ -30,7 +30,7 @@ def test_every_record_adds_a_limited_part_of_its_own() -> None:
     assert 990 < max(float(np.linalg.norm(part)) for part in parts) <= 1000
     assert (whole.train(asked).delta == sum(parts)).all()
     assert not whole.unsupported(NOISY)
-    assert "batch normalisation" in TorchTrainer(network(), samples(), cross_entropy, "cpu", None).unsupported(NOISY)
+    assert "batch normalisation" in SgdTrainer(network(), samples(), cross_entropy, "cpu", None).unsupported(NOISY)
 
 
 SHARED = np.random.RandomState()
@@ -56,7 +56,7 @@ def test_a_record_does_not_shift_the_random_numbers_of_others() -> None:
         for seed in (torch.manual_seed, np.random.seed, random.seed, SHARED.seed):
             seed(0)
         model = torch.nn.Sequential(torch.nn.Linear(4, 16), torch.nn.Dropout(0.5), torch.nn.Linear(16, 3))
-        trainer = TorchTrainer(model, Subset(Augmented(*tensors), chosen), cross_entropy, "cpu", None)
+        trainer = SgdTrainer(model, Subset(Augmented(*tensors), chosen), cross_entropy, "cpu", None)
         return trainer.train(work(trainer.network, sensitivity=1000.0, round=number)).delta
 
     assert 0 < np.linalg.norm(update(range(60)) - update(range(1, 60))) <= 1000
@@ -70,7 +70,7 @@ def test_a_record_that_fails_adds_nothing(capsys: pytest.CaptureFixture[str]) ->
                 raise OSError("truncated")
             return super().__getitem__(index)
 
-    trainer = TorchTrainer(torch.nn.Linear(4, 3), Broken(*samples(6).tensors), cross_entropy, "cpu", None)
+    trainer = SgdTrainer(torch.nn.Linear(4, 3), Broken(*samples(6).tensors), cross_entropy, "cpu", None)
     asked = work(trainer.network, sensitivity=1000.0)
     with_it = trainer.train(asked).delta
     assert "1 of 6 samples are left out: sample 5 fails with OSError" in capsys.readouterr().out

@@ -12,11 +12,11 @@ from test_training import cross_entropy, network, samples, work
 from torch.utils.data import ConcatDataset, DataLoader, Subset
 
 import coppice
-from coppice.allowed import AllowedSamples
-from coppice.bridge import Bridge, scores
-from coppice.own_loop import LoopTrainer
-from coppice.samples import content
-from coppice.trainer import ChangedError, Trained
+from coppice._pipe.bridge import Bridge, scores
+from coppice._privacy.allowed import AllowedSamples
+from coppice._privacy.samples import content
+from coppice._torch.own_loop import LoopTrainer
+from coppice._trainer import ChangedError, Trained
 
 
 def loop(model: torch.nn.Module, data: Any, scale: float = 1, **loader: Any) -> float:

@@ -6,8 +6,8 @@ import pytest
 import torch
 
 import coppice
+from coppice._trainer import SUFFIXES
 from coppice.reading import OpenedRun
-from coppice.trainer import SUFFIXES
 
 
 def test_frames_of_a_bundle(bundle: Path) -> None:

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 import torch
 
-from coppice.samples import HashedSamples
-from coppice.trainer import ChangedError
+from coppice._privacy.samples import HashedSamples
+from coppice._trainer import ChangedError
 
 
 def test_hashes_never_change() -> None:

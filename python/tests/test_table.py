@@ -11,9 +11,9 @@ from conftest import ROOT
 from test_training import cross_entropy, work
 
 from coppice import Table
+from coppice._torch.sgd import SgdTrainer
 from coppice.reading import OpenedRun
 from coppice.table import encode
-from coppice.training import TorchTrainer
 
 CASES = json.loads((ROOT / "docs" / "privacy" / "table-inputs.json").read_text())["cases"]
 
@@ -28,9 +28,9 @@ def ramps(*knots: float) -> dict[str, Any]:
         "knots": knots, "means": [0.5] * (len(knots) - 1), "deviation": 1, "marks-missing": False}})
 
 
-def partner(cells: Any) -> TorchTrainer:
+def partner(cells: Any) -> SgdTrainer:
     table = Table({"x": cells}, np.arange(len(cells)) % 2)
-    trainer = TorchTrainer(torch.nn.Linear(2, 2), table, cross_entropy, "cpu", table)
+    trainer = SgdTrainer(torch.nn.Linear(2, 2), table, cross_entropy, "cpu", table)
     return trainer.fork()
 
 

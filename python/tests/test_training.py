@@ -10,9 +10,9 @@ from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.utils.data import DataLoader, TensorDataset
 
 import coppice
-from coppice.network import Network
-from coppice.trainer import Judged, Work
-from coppice.training import Loss, Step, TorchTrainer
+from coppice._torch.network import Network
+from coppice._torch.sgd import Loss, SgdTrainer, Step
+from coppice._trainer import Judged, Work
 
 cross_entropy = torch.nn.functional.cross_entropy
 
@@ -36,7 +36,7 @@ def work(model: Network, **changes: object) -> Work:
 
 
 def test_training_changes_only_active_weights() -> None:
-    trainer = TorchTrainer(network(), samples(), cross_entropy, "cpu", samples(30))
+    trainer = SgdTrainer(network(), samples(), cross_entropy, "cpu", samples(30))
     mask = np.arange(len(trainer.network)) % 2 == 0
     start = np.where(mask, trainer.network.vector(), np.float32(0))
     before = trainer.test(start)
@@ -50,7 +50,7 @@ def test_training_changes_only_active_weights() -> None:
 
 def test_scripts_may_have_switched_gradients_off() -> None:
     with torch.no_grad():
-        trainer = TorchTrainer(network(), samples(), cross_entropy, None, None)
+        trainer = SgdTrainer(network(), samples(), cross_entropy, None, None)
         assert trainer.train(work(trainer.network)).delta.any()
 
 
@@ -60,8 +60,8 @@ def test_step_may_take_any_batch() -> None:
     def step(model: torch.nn.Module, batch: dict[str, torch.Tensor]) -> torch.Tensor:
         return cross_entropy(model(batch["values"]), batch["wanted"])
 
-    pairs = TorchTrainer(network(), samples(), cross_entropy, "cpu", samples())
-    other = TorchTrainer(network(), data, None, "cpu", data, step)  # type: ignore[arg-type]
+    pairs = SgdTrainer(network(), samples(), cross_entropy, "cpu", samples())
+    other = SgdTrainer(network(), data, None, "cpu", data, step)  # type: ignore[arg-type]
     found = [trainer.train(work(trainer.network)) for trainer in (pairs, other)]
     assert np.array_equal(found[0].delta, found[1].delta)
     tested = [trainer.test(trainer.network.vector()) for trainer in (pairs, other)]
@@ -71,7 +71,7 @@ def test_step_may_take_any_batch() -> None:
 
 def judge(outputs: torch.Tensor, targets: torch.Tensor, loss: Loss) -> Judged:
     """Tests a network that answers with its inputs."""
-    found = TorchTrainer(Echo(), TensorDataset(outputs, targets), loss, "cpu", TensorDataset(outputs, targets)).test(
+    found = SgdTrainer(Echo(), TensorDataset(outputs, targets), loss, "cpu", TensorDataset(outputs, targets)).test(
         np.zeros(1, np.float32))
     assert found
     return found.judged
@@ -108,7 +108,7 @@ def test_answers_are_judged_as_by_coppice_itself() -> None:
 def test_mistakes_show_before_the_first_round() -> None:
     def start(data: object, loss: Loss | None = cross_entropy, model: torch.nn.Module | None = None,
               step: Step | None = None) -> None:
-        TorchTrainer(model or network(), data, loss, "cpu", None, step)  # type: ignore[arg-type]
+        SgdTrainer(model or network(), data, loss, "cpu", None, step)  # type: ignore[arg-type]
 
     with pytest.raises(ValueError, match=r"inputs of \[2, 5\] and targets of \[2\]: mat1 and mat2 shapes"):
         start(TensorDataset(torch.zeros(9, 5), torch.zeros(9)))
@@ -184,8 +184,8 @@ def test_rare_classes_count_more() -> None:
     def weighted(outputs: torch.Tensor, labels: torch.Tensor) -> torch.Tensor:
         return (cross_entropy(outputs, labels, reduction="none") * torch.tensor(weights)[labels]).mean()
 
-    by_run = TorchTrainer(network(), samples(), cross_entropy, "cpu", None)
-    by_hand = TorchTrainer(network(), samples(), weighted, "cpu", None)
+    by_run = SgdTrainer(network(), samples(), cross_entropy, "cpu", None)
+    by_hand = SgdTrainer(network(), samples(), weighted, "cpu", None)
     plain = by_run.train(work(by_run.network))
     found = by_run.train(work(by_run.network, class_weights=weights, parameters=by_hand.network.vector()))
     expected = by_hand.train(work(by_hand.network))
@@ -195,7 +195,7 @@ def test_rare_classes_count_more() -> None:
 def test_training_without_cut_units_is_the_same() -> None:
     results = []
     for needs_gradients in (True, False):
-        trainer = TorchTrainer(network(), samples(), cross_entropy, "cpu", None)
+        trainer = SgdTrainer(network(), samples(), cross_entropy, "cpu", None)
         mask = np.ones(len(trainer.network), bool)
         mask[trainer.network.slices["0.weight"]] = np.arange(32) < 20  # cuts three of eight neurons
         mask[trainer.network.slices["3.weight"]] = np.arange(24) % 8 < 5
@@ -210,7 +210,7 @@ def test_training_without_cut_units_is_the_same() -> None:
 
 def test_data_that_sums_could_show_are_found() -> None:
     def faults(data: TensorDataset) -> str | None:
-        return TorchTrainer(network(), data, cross_entropy, "cpu", None).scaling_fault()
+        return SgdTrainer(network(), data, cross_entropy, "cpu", None).scaling_fault()
 
     values, labels = samples().tensors
     assert not faults(samples())
@@ -243,7 +243,7 @@ class Clinic(torch.nn.Module):
 def test_no_tensor_stays_on_the_wrong_device() -> None:
     visits = [Visit({"values": (values, values)}, 1) for values, _ in samples()]
     loss = torch.nn.CrossEntropyLoss(weight=torch.ones(3))
-    trainer = TorchTrainer(Clinic(), visits, loss, "meta", None)  # type: ignore[arg-type]  # stands for a GPU
+    trainer = SgdTrainer(Clinic(), visits, loss, "meta", None)  # type: ignore[arg-type]  # stands for a GPU
     mask = trainer.network.split(torch.ones(len(trainer.network), dtype=torch.bool))
     with FakeTensorMode(allow_non_fake_inputs=True):  # refuses to mix devices
         gradients, total = trainer.run_steps(
@@ -252,14 +252,14 @@ def test_no_tensor_stays_on_the_wrong_device() -> None:
 
 
 def test_training_stays_where_the_model_is() -> None:
-    assert TorchTrainer(network().to("meta"), samples(), cross_entropy, None, None).device.type == "meta"
+    assert SgdTrainer(network().to("meta"), samples(), cross_entropy, None, None).device.type == "meta"
 
 
 def test_runs_do_not_mix() -> None:
-    def trainer() -> TorchTrainer:
+    def trainer() -> SgdTrainer:
         model = network()
         model[1].momentum = None  # then its counter, which does not travel, weighs the statistics
-        return TorchTrainer(model, samples(), cross_entropy, "cpu", None)
+        return SgdTrainer(model, samples(), cross_entropy, "cpu", None)
 
     alone, shared = trainer(), trainer()
     first, second = shared.fork(), shared.fork()

@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 
-import coppice.bridge
+import coppice._pipe.bridge
 
 
 def end_with_the_test():
@@ -30,6 +30,6 @@ if "import torch" in pathlib.Path(sys.argv[1]).read_text():  # it takes seconds
 
     torch.set_num_threads(1)  # several partners share the machine
     torch.manual_seed(1)  # for the initial weights
-work, coppice.bridge.Work = coppice.bridge.Work, held
+work, coppice._pipe.bridge.Work = coppice._pipe.bridge.Work, held
 sys.argv = sys.argv[1:]
 runpy.run_path(sys.argv[0], run_name="__main__")

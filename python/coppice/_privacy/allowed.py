@@ -14,9 +14,9 @@ import numpy as np
 import torch
 from torch.utils.data import ConcatDataset, Dataset, Subset
 
+from coppice._privacy.samples import HashedSamples
+from coppice._trainer import ChangedError
 from coppice.refused import Refused
-from coppice.samples import HashedSamples
-from coppice.trainer import ChangedError
 
 READ, READ_IN_BULK, CHANGED = 1, 2, 4
 

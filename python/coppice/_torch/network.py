@@ -8,8 +8,8 @@ import numpy as np
 import torch
 from torch import nn
 
+from coppice._trainer import SUFFIXES, Flags, Floats, Record
 from coppice.refused import Refused
-from coppice.trainer import SUFFIXES, Flags, Floats, Record
 
 Tensors = dict[str, torch.Tensor]
 

@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 import torch
 
-from coppice.trainer import Judged, Record
+from coppice._trainer import Judged, Record
 
 Values = npt.NDArray[np.float64]
 
@@ -44,7 +44,7 @@ def middle(loss: Any, outputs: torch.Tensor, targets: torch.Tensor) -> float:
 def judged(batches: list[Answers | None], middle: Callable[[], float]) -> Judged:
     """The accuracy, and the answers as in the log. A single output is a class if all right answers are 0 or 1.
 
-    middle -- of a single output, if it is a class
+    The function middle says where such an output changes from class 0 to class 1.
     """
     known = [batch for batch in batches if batch]
     if not known or len(known) < len(batches):

@@ -9,7 +9,7 @@ import numpy as np
 import torch
 from torch.utils.data import Dataset
 
-from coppice.trainer import UNGUARDED, ChangedError
+from coppice._trainer import UNGUARDED, ChangedError
 
 
 class HashedSamples(Dataset[Any]):

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import numpy.typing as npt
 
-from coppice.flower import ClientTrainer, Config, ReplyError, trial_weights
+from coppice._flower.client import ClientTrainer, Config, ReplyError, trial_weights
+from coppice._trainer import SUFFIXES, Arrays, Floats, Judged, Record, Tested
 from coppice.refused import Refused
-from coppice.trainer import SUFFIXES, Arrays, Floats, Judged, Record, Tested
 
 if TYPE_CHECKING:
     import torch

@@ -1,31 +1,29 @@
-"""Trains any PyTorch network on any data set. The run says how: all agents train by the same rules."""
+"""Trains with loss= or step=. The run says how: all agents train by the same rules."""
 
 import contextlib
-import copy
-import inspect
 import itertools
 import secrets
-from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 import torch
-from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset, default_collate
+from torch.utils.data import Dataset, default_collate
 
-from coppice.anonymity import Anonymity
-from coppice.answers import answers, judged, middle
-from coppice.compact import without_cut_units
-from coppice.network import Network, Tensors, differing, frozen_fault, is_cache, keeping_modes
-from coppice.randomness import Randomness
+from coppice._privacy.anonymity import Anonymity
+from coppice._privacy.randomness import Randomness
+from coppice._privacy.samples import content
+from coppice._torch.compact import without_cut_units
+from coppice._torch.metrics import answers, judged, middle
+from coppice._torch.network import Network, Tensors, keeping_modes
+from coppice._torch.trainer import Test, TorchTrainer, check_samples, is_function
+from coppice._trainer import NEEDS_CLASSES, NO_VALUES, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
 from coppice.refused import Refused
-from coppice.samples import HashedSamples, content
-from coppice.table import Table, encode
-from coppice.trainer import NEEDS_CLASSES, NO_VALUES, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
+from coppice.table import Table
 
 Loss = Callable[[Any, Any], torch.Tensor]
 Step = Callable[[torch.nn.Module, Any], torch.Tensor]
-Test = Callable[[torch.nn.Module], Mapping[str, Any]]
 Places = npt.NDArray[np.int64] | slice
 
 NEEDS_LOOP = "If your batches need a sampler or a collate_fn, pass your training loop as train=."
@@ -47,18 +45,6 @@ def moved(batch: Any, device: torch.device) -> Any:
     return batch
 
 
-def check_samples(data: Any) -> None:
-    """Refuses what does not give single samples."""
-    if isinstance(data, DataLoader):
-        raise Refused(
-            "Give the data set instead of its DataLoader. To keep its sampler and collate_fn, pass your training loop"
-            " as train=, and build the loader there; loss= makes plain batches of its own.")
-    if isinstance(data, IterableDataset) or not isinstance(data, Sized) or hasattr(data, "iloc"):
-        raise Refused("The data must be a data set with a length and samples by index, such as a TensorDataset.")
-    if not len(data):
-        raise Refused("The data set is empty.")
-
-
 def parameters_of(loss: torch.Tensor) -> list[torch.nn.Parameter]:
     """All parameters that backward() would reach."""
     nodes, pending = set(), [loss.grad_fn]
@@ -69,16 +55,7 @@ def parameters_of(loss: torch.Tensor) -> list[torch.nn.Parameter]:
     return [leaf for node in nodes if isinstance(leaf := getattr(node, "variable", None), torch.nn.Parameter)]
 
 
-def has_nan(sample: Any) -> bool:
-    """Whether a sample holds NaN or an infinite value."""
-    if isinstance(sample, (Mapping, list, tuple)):
-        return any(map(has_nan, sample.values() if isinstance(sample, Mapping) else sample))
-    if isinstance(sample, torch.Tensor):
-        return not sample.to_dense().isfinite().all()
-    return np.asarray(sample).dtype.kind == "f" and not np.isfinite(sample).all()
-
-
-class TorchTrainer:
+class SgdTrainer(TorchTrainer):
     """Trains with plain SGD on batches of the run's size."""
 
     def __init__(
@@ -86,131 +63,44 @@ class TorchTrainer:
             device: str | torch.device | None, test: Dataset[Any] | Table | Test | None, step: Step | None = None,
     ) -> None:
         """A step gives the loss of a batch. Without it, a batch has inputs and targets for the loss."""
-        try:
-            self.device = torch.device(device or next((value.device for value in model.parameters()), "cpu"))
-            model.to(self.device)
-            if isinstance(loss, torch.nn.Module):
-                loss.to(self.device)  # it may have weights of classes
-        except (AssertionError, RuntimeError) as e:
-            raise Refused(f'device="{device}" cannot be used: {e}') from None
-        self.network = Network(model)
-        self.frozen = self.network.digests()
-        self.warned: set[str] = set()
-        if extra := [name for name in model.state_dict() if name.endswith("_extra_state")]:
-            self.warn(f"{extra[0]} is neither sent nor compared, so each partner keeps its own.")
-        if loose := self.network.loose_tensors():
-            self.warn(f"{loose[0]} is a plain attribute, so it is neither sent nor compared. If all partners need the"
-                      " same values, use register_buffer.")
-        self.check_precision()
-        self.small: tuple[Flags, Network, Places] | None = None  # the network that is trained under a mask
+        super().__init__(model, data, device, test if is_function(test) else None)
+        if isinstance(loss, torch.nn.Module):
+            loss.to(self.device)  # it may have weights of classes
         if any(isinstance(one, Table) and (step or one.targets is None) for one in (data, test)):
             raise Refused("A Table needs targets, and loss= instead of step=.")
-        self.table = data if isinstance(data, Table) else None
-        self.definition: Record = {}
-        self.rounded: Dataset[Any] | None = None  # the table, for a private run without epsilon
-        self.data: Any = data
         self.loss = loss
         self.step = step
-        self.test_function: Test | None = test if callable(test) and not isinstance(test, Sized) else None
         self.held_out: Any = None if self.test_function else test
-        if self.test_function:
-            try:
-                inspect.signature(self.test_function).bind(model)
-            except TypeError as e:
-                raise Refused(f"test= must be a function of the model alone: {e}.") from None
-        for samples in (self.data, self.held_out):
-            if samples is not None:
-                check_samples(samples)
-        if self.held_out is not None and not (loss or step):
-            raise Refused("Without loss=, test= must be a function that takes the model, and returns named numbers.")
-        self.hashed = HashedSamples(data)
+        if self.held_out is not None:
+            check_samples(self.held_out)
+        self.small: tuple[Flags, Network, Places] | None = None  # the network that is trained under a mask
         self.hides_rare_values = False
         self.anonymity: Anonymity | None = None
         self.knows_classes = self.has_many_outputs = False
         if self.table is None:
             self.try_out()
-        self.local = self.local_buffers()
+            self.local = self.local_buffers()  # the first batch may have resized one
 
-    def check_precision(self) -> None:
-        for name, value in self.network.parameters().items():
-            if value.itemsize < 4:
-                raise Refused(
-                    f"{name} is {value.dtype}, in which small changes get lost. Keep the trained weights in float32,"
-                    " and use torch.autocast for mixed precision.")
-
-    def warn(self, sentence: str) -> None:
-        if sentence not in self.warned:
-            self.warned.add(sentence)
-            print(f"Warning: {sentence}", flush=True)
-
-    @property
-    def buffers(self) -> list[str]:
-        return self.network.unknown_buffers()
-
-    @property
-    def samples(self) -> int:
-        return len(self.data)
-
-    def fork(self) -> "TorchTrainer":
-        forked = copy.copy(self)
-        forked.network = copy.copy(self.network)  # each run has its own order
-        return forked
-
-    def local_buffers(self) -> Tensors:
-        """A copy of the buffers that do not travel. Each run has its own, and with noise, each sample."""
-        return {name: value.clone() for name, value in self.network.local_buffers().items()}
-
-    def load(self, parameters: Floats) -> None:
-        self.network.load(parameters)
-        for name, value in self.network.local_buffers().items():
-            value.data = self.local.get(name, value).to(value, copy=True)
-
-    def rehearse(self) -> None:
-        """The constructor has tried everything that needs no run."""
-
-    def prepare(self, definition: Record) -> str | None:
-        self.definition = definition
-        try:
-            if isinstance(self.held_out, Table):
-                self.held_out = self.pairs(self.held_out)
-            if self.table is not None:
-                self.data, self.anonymity = self.pairs(self.table), None
-                self.try_out()
-        except ValueError as e:
-            return str(e)
-        return None
-
-    def pairs(self, table: Table, among: Sequence[int] | None = None) -> Dataset[Any]:
-        inputs, targets = torch.from_numpy(encode(table, self.definition, among)), torch.tensor(table.targets)
-        return TensorDataset(inputs, targets.float() if targets.is_floating_point() else targets.long())
-
-    def round_table(self, table: Table, usable: Sequence[int]) -> Anonymity:
-        """Only rows that train count for a group of five."""
-        print("Numbers are rounded to values that five rows share, and rarer words are merged.", flush=True)
-        kept = usable
-        while True:
-            self.rounded = self.pairs(table, kept)
-            anonymity = Anonymity(self.rounded, kept, self.has_many_outputs)
-            if len(anonymity.kept) == len(kept):
-                return anonymity
-            kept = anonymity.kept
-
-    def hashes(self, key: bytes) -> bytes | None:
-        return self.hashed.hashes(key)
+    def encode_tables(self) -> None:
+        if isinstance(self.held_out, Table):
+            self.held_out = self.pairs(self.held_out)
+        super().encode_tables()
+        if self.table is not None:
+            self.anonymity = None
+            self.try_out()
 
     def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
         self.hides_rare_values = True
-        if self.step or not (self.loss or self.table):  # only the script understands its batches
+        if self.step:  # only the script understands its batches
             return cohort
         self.anonymity = (
-            self.round_table(self.table, cohort) if self.table else Anonymity(self.data, cohort, self.has_many_outputs))
+            self.round_table(self.table, cohort, self.has_many_outputs) if self.table
+            else Anonymity(self.data, cohort, self.has_many_outputs))
         return self.anonymity.kept
 
     @torch.enable_grad()  # whatever the script has set, as for the steps
     def try_out(self) -> None:
         """Computes some samples, so that a mistake shows before others wait for this partner."""
-        if not (self.loss or self.step):
-            return
         batch = self.batch(range(min(2, self.samples)), self.data)
         for other in range(2, self.samples, 1 + self.samples // 100):
             with contextlib.suppress(Exception):  # runs with noise tolerate a sample that cannot be read
@@ -307,12 +197,6 @@ class TorchTrainer:
                       " no effect. They work in runs without noise, with loss= or train=.")
         return None
 
-    def arrange(self, tensors: list[Record]) -> str | None:
-        return self.network.arrange(tensors)
-
-    def frozen_fault(self, model: Record) -> str | None:
-        return frozen_fault(self.frozen, model)
-
     def train_records(self, work: Work, sensitivity: float) -> Trained:
         """Sums the steps of all samples, each cut to length 1."""
         numbers, losses = np.zeros(len(self.network), np.int64), []
@@ -340,30 +224,7 @@ class TorchTrainer:
         return Trained(numbers.astype(np.float32), NO_VALUES, float(np.mean(losses)) if losses else None)
 
     def train(self, work: Work) -> Trained:
-        if work.sensitivity is not None:
-            return self.train_records(work, work.sensitivity)
-        trained = self.train_on(work)
-        self.network.model.zero_grad()  # frees a model's worth of memory between rounds
-        self.hashed.has_changed = False
-        self.local = self.local_buffers()
-        self.check_frozen()
-        if not np.isfinite(trained.delta).all():
-            broken = next((i for i in range(self.samples) if has_nan(self.data[i])), None)
-            if broken is not None:
-                raise Refused(
-                    f"The training diverged, and sample {broken} (counted from 0) has a missing or infinite value."
-                    " Remove or fill such values.")
-        return trained
-
-    def check_frozen(self) -> None:
-        """If training changes what does not travel, each partner ends with another model."""
-        for name in differing(self.frozen, self.network.digests()):
-            if not is_cache(name):
-                raise Refused(
-                    f"Your training has changed {name}, which is not sent, so the partners' models would differ."
-                    " Make it a trainable parameter or a finite float buffer from the start, also for coppice.save.",
-                    "NETWORK")
-            self.warn(f"Your training changes the non-persistent buffer {name}, so each partner has its own values.")
+        return super().train(work) if work.sensitivity is None else self.train_records(work, work.sensitivity)
 
     def train_on(self, work: Work) -> Trained:
         self.load(work.parameters)
@@ -434,12 +295,9 @@ class TorchTrainer:
         return self.test_function is not None or self.held_out is not None
 
     def test(self, parameters: Floats) -> Tested | None:
-        if self.test_function:
-            self.load(parameters)
-            with keeping_modes(self.network.model), torch.no_grad():
-                self.network.model.eval()
-                return Tested.of(self.test_function(self.network.model))
-        return None if self.held_out is None else self.test_on(self.held_out, range(len(self.held_out)), parameters)
+        if self.held_out is None:
+            return super().test(parameters)
+        return self.test_on(self.held_out, range(len(self.held_out)), parameters)
 
     def test_own(self, parameters: Floats) -> Tested | None:
         """Tests on at most 1,000 of the training samples."""
@@ -463,6 +321,3 @@ class TorchTrainer:
                     found.append(answers(outputs, targets))
                 total += float(loss) * len(samples)
             return Tested(count, total / count, judged(found, lambda: middle(self.loss, outputs, targets)))
-
-    def finish(self, parameters: Floats) -> None:
-        self.load(parameters)

@@ -19,8 +19,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from coppice._trainer import Record
 from coppice.refused import Refused
-from coppice.trainer import Record
 
 PROTOCOL = 3  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
@@ -51,7 +51,7 @@ def launcher() -> Path:
     """The command in a release's wheel, or that of the clone from which the package was installed."""
     if sys.platform == "win32":
         raise Refused("Coppice needs Linux or macOS: on Windows, run your script in WSL.")
-    package = Path(__file__).resolve().parent
+    package = Path(__file__).resolve().parents[1]
     homes = [package / "runtime", package.parents[1]]
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
         origin = json.loads(importlib.metadata.distribution("coppice-fl").read_text("direct_url.json") or "{}")

@@ -7,7 +7,7 @@ from typing import Any
 import torch
 from torch import nn
 
-from coppice.network import keeping_modes
+from coppice._torch.network import keeping_modes
 
 NORMS = (nn.modules.batchnorm._BatchNorm, nn.LayerNorm, nn.GroupNorm, nn.modules.instancenorm._InstanceNorm)
 WEIGHTED = (nn.Linear, nn.modules.conv._ConvNd)

@@ -14,12 +14,12 @@ import torch
 from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook, register_optimizer_step_pre_hook
 from torch.utils.data import Dataset
 
-from coppice.allowed import AllowedSamples, Cohort
-from coppice.network import Tensors
+from coppice._privacy.allowed import AllowedSamples, Cohort
+from coppice._torch.network import Tensors
+from coppice._torch.trainer import Test, TorchTrainer
+from coppice._trainer import MIN_SAMPLES, NO_VALUES, Trained, Work
 from coppice.refused import Refused
 from coppice.table import Table
-from coppice.trainer import MIN_SAMPLES, NO_VALUES, Floats, Trained, Work
-from coppice.training import Test, TorchTrainer
 
 
 class LoopTrainer(TorchTrainer):
@@ -28,7 +28,7 @@ class LoopTrainer(TorchTrainer):
     def __init__(
             self, model: torch.nn.Module, data: Dataset[Any] | Table, train: Callable[..., Any],
             device: str | torch.device | None, test: Dataset[Any] | Table | Test | None) -> None:
-        super().__init__(model, data, None, device, test)
+        super().__init__(model, data, device, test)
         self.loop = train
         try:
             self.takes_round = "round" in inspect.signature(train).parameters
@@ -42,12 +42,6 @@ class LoopTrainer(TorchTrainer):
     def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
         self.cohort = super().hide_rare_values(cohort)
         return self.cohort
-
-    def scaling_fault(self) -> None:
-        """The function may scale its batches itself."""
-
-    def test_own(self, parameters: Floats) -> None:
-        """Only the function knows what the outputs mean."""
 
     def allowed(self) -> Cohort:
         """The same object as in the last round, unless the samples have changed."""

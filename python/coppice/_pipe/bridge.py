@@ -5,10 +5,10 @@ import traceback
 
 import numpy as np
 
-from coppice.child import Child, Message, Part
+from coppice._pipe.child import Child, Message, Part
+from coppice._pipe.terminal import read_answer
+from coppice._trainer import Arrays, ChangedError, Floats, Record, Tested, Trainer, Work
 from coppice.refused import Refused, SuspectModel
-from coppice.terminal import read_answer
-from coppice.trainer import Arrays, ChangedError, Floats, Record, Tested, Trainer, Work
 
 
 class Bridge:

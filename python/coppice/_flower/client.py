@@ -11,8 +11,7 @@ from typing import Any, Protocol
 
 import numpy as np
 
-from coppice.refused import Refused
-from coppice.trainer import (
+from coppice._trainer import (
     MIN_SAMPLES,
     NEEDS_CLASSES,
     NEEDS_SAMPLES,
@@ -27,6 +26,7 @@ from coppice.trainer import (
     Work,
     has_epsilon,
 )
+from coppice.refused import Refused
 
 Config = dict[str, Any]
 

@@ -1,0 +1,1 @@
+"""Runs clients that were written for Flower."""

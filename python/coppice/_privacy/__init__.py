@@ -1,0 +1,1 @@
+"""Keeps public sums from showing single samples."""
