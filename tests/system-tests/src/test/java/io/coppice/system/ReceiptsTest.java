@@ -28,7 +28,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
-import java.lang.management.ManagementFactory;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -41,12 +40,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import javax.management.JMException;
-import javax.management.ObjectName;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -74,6 +72,7 @@ class ReceiptsTest {
   private static MemoryEvidence genuine;
 
   private MemoryEvidence log = genuine.copy();
+  private final AtomicLong updateBytesRead = new AtomicLong();
 
   @BeforeAll
   static void train(LocalCluster shared, @TempDir Path memory) throws Exception {
@@ -117,12 +116,11 @@ class ReceiptsTest {
     log.all(Topic.METRICS).stream()
         .filter(record -> isReceipt(record, receipt -> receipt.getKeeper().equals("east")))
         .forEach(log::remove);
-    long before = updateBytesServed();
 
     assertThat(keep("east", signed)).isEmpty();
 
     assertThat(signed).hasSize(LAST + 1);
-    assertThat(updateBytesServed() - before).isBetween(all / 4, all / 2);
+    assertThat(updateBytesRead.get()).isBetween(all / 4, all / 2);
   }
 
   @Test
@@ -254,6 +252,9 @@ class ReceiptsTest {
 
   private Optional<LogReader.Entry> show(LogReader.Entry real) {
     Topic topic = real.topic();
+    if (topic == Topic.UPDATES) {
+      updateBytesRead.addAndGet(real.value().length);
+    }
     return log.readFrom(run, topic, real.partition(), real.offset())
         .next()
         .filter(record -> record.offset() == real.offset())
@@ -268,14 +269,6 @@ class ReceiptsTest {
   private static byte[] encode(Topic topic, SpecificRecord value) {
     var serde = (RecordSerde<SpecificRecord>) cluster.serdes().of(topic);
     return serde.serialize(cluster.kafka().cluster().name(topic), value);
-  }
-
-  private static long updateBytesServed() throws JMException {
-    var meter =
-        new ObjectName(
-            "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec,topic="
-                + cluster.kafka().cluster().name(Topic.UPDATES));
-    return (Long) ManagementFactory.getPlatformMBeanServer().getAttribute(meter, "Count");
   }
 
   // Forgeries
