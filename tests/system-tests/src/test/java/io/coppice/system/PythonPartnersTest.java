@@ -198,7 +198,7 @@ class PythonPartnersTest {
     Process victim = start("c", LOOPING, Map.of("ANSWERS", "y\ny\n", "HANGS", ""), invitation("c"));
 
     TrainingPlan other = define("other-base", "operator/2.npz", "rounds=1");
-    awaitAbsence(other, "a-agent", AbsenceReason.NETWORK);
+    awaitAbsence(other, "a-agent", AbsenceReason.OTHER_NETWORK);
     cluster.await("a knows why", () -> output("a").contains("frozen tensor 1.weight differs"));
     cluster.kafka().command(other.id(), RunAction.FINISH, "", "");
 

@@ -84,6 +84,10 @@ public final class Absence {
           case DATA -> "the data are not ready; the partner's own terminal shows the details";
           case SAMPLES -> "there are too few samples for a private run";
           case NETWORK -> "the device cannot train this network, or has too little memory for it";
+          case OTHER_NETWORK ->
+              "the script's network differs from the run's; the partner's own terminal names the tensor";
+          case SCRIPT ->
+              "the partner's training code has failed; the partner's own terminal shows the details";
           case PRIVACY -> "the owner allows only private runs with known partners";
           case CONSENT -> "the owner has not agreed to this run's settings or preprocessing";
           case UNANSWERED ->

@@ -50,7 +50,12 @@ public final class TrainerResult {
       Set.of(AbsenceReason.UNANSWERED, AbsenceReason.DECLINED, AbsenceReason.RETIRED);
 
   private static final Set<AbsenceReason> TRAINER_FAULTS =
-      Set.of(AbsenceReason.DATA, AbsenceReason.NETWORK, AbsenceReason.SAMPLES);
+      Set.of(
+          AbsenceReason.DATA,
+          AbsenceReason.NETWORK,
+          AbsenceReason.OTHER_NETWORK,
+          AbsenceReason.SAMPLES,
+          AbsenceReason.SCRIPT);
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
   /**
