@@ -106,6 +106,8 @@ class OwnFilesTest {
           run start --dry-run --file TMP/model.yaml     | TMP/model.yaml:1:8: model is a group of settings: model.file, model.network, model.input, model.classes, model.width, model.loss.
           run start --dry-run --file TMP/data.yaml.txt  | TMP/data.yaml.txt:2:11: There is no setting data.clases: did you mean data.classes?
           run start --dry-run --file TMP/gone.yaml      | TMP/gone.yaml:1:15: model.file: There is no file TMP/gone.onnx.
+          run start --dry-run --model net.safetensors   | --model is net.safetensors; a file must end with .onnx or .npz. Load that model in Python, and write it with coppice.save(model, "network.npz").
+          run start --dry-run --model src               | --model is src; a file must end with .onnx or .npz. Load that model in Python, and write it with coppice.save(model, "network.npz").
           demo --dir TMP/run --model TMP/cut.onnx --data ../../data/breast-cancer | --model: TMP/cut.onnx is not an ONNX model, or it is truncated.
           demo --dir TMP/run --model TMP/whole.onnx --data ../../data/breast-cancer | --data has samples of 30 x 1 x 1 in 2 classes; whole.onnx takes 9 x 1 x 1 and knows 7 classes.
           run start --dry-run --model TMP/whole.onnx --data TMP/nine.csv | --data has 2 classes; whole.onnx knows 7; name all of them, in its order: --set data.classes=[a, b, ...].

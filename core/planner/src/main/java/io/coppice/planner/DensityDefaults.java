@@ -165,6 +165,32 @@ final class DensityDefaults {
     }
   }
 
+  /** Says that frozen tensors stay whole; empty if the run has none, or prunes nothing. */
+  static Optional<Diagnostic> aboutFrozenTensors(TrainingRun definition) {
+    TrainingPlan run = TrainingPlan.of(definition, 0);
+    // Names with a shape belong to caches, which nobody expects to be pruned.
+    boolean hasFrozen =
+        definition.getModel() != null
+            && definition.getModel().getFrozen().stream()
+                .anyMatch(tensor -> !tensor.getName().endsWith("]"));
+    if (!hasFrozen || (run.prunesNothing() && !run.startsSparse())) {
+      return Optional.empty();
+    }
+    String scope =
+        "Frozen tensors are neither sent nor pruned, so the density refers only to %s."
+            .formatted(Figures.count(run.layout().prunableSize(), "trainable weight"));
+    boolean hasAdapters =
+        run.layout().tensors().stream()
+            .anyMatch(tensor -> tensor.layer().matches("(?i).*(lora|adapter|ia3).*"));
+    return Optional.of(
+        hasAdapters
+            ? Diagnostic.warning(
+                "pruned-adapters",
+                "%s Pruning adapters can cost much accuracy, and the merged model has no zeros. To send less, lower their rank instead.",
+                scope)
+            : Diagnostic.info(scope));
+  }
+
   /** Says which embedding tables a run leaves whole; empty if it has none, or prunes nothing. */
   static Optional<Diagnostic> aboutEmbeddings(TrainingRun definition) {
     TrainingPlan run = TrainingPlan.of(definition, 0);

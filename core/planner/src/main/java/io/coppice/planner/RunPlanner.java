@@ -64,6 +64,7 @@ public final class RunPlanner {
     TrafficLimit.check(draft, run);
     CoalitionDefaults.explainQuorum(draft, TrainingPlan.of(run, 0));
     DensityDefaults.aboutEmbeddings(run).ifPresent(draft::tell);
+    DensityDefaults.aboutFrozenTensors(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);

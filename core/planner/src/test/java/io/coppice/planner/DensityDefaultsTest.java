@@ -48,6 +48,8 @@ class DensityDefaultsTest {
     FILE + "trained.npz privacy=false, none, ''",
     FILE + "trained.npz pruning.density=0.2, magnitude, has trained or frozen weights",
     FILE + "frozen.npz pruning.density=0.2, magnitude, has trained or frozen weights",
+    FILE + "frozen.npz pruning.density=0.2, magnitude, Frozen tensors are neither sent nor pruned",
+    FILE + "adapters.npz pruning.density=0.2, magnitude, the merged model has no zeros",
     FILE + "convolutional.npz pruning.density=0.2, magnitude, --pruning prunefl saves more",
     FILE + "convolutional.npz pruning.policy=prunefl, probe, as if they were untrained",
     FILE + "trained.npz pruning.policy=prunefl, probe, can cost them much accuracy"

@@ -1,9 +1,13 @@
 package io.coppice.console.common;
 
+import io.coppice.common.user.UserError;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.onnx.MobileNet;
 import io.coppice.planner.Overrides;
 import io.coppice.run.Setting;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
+import java.io.File;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -98,10 +102,28 @@ public final class RunOptions implements IModelTransformer {
         (option, setting) -> {
           if (given.hasMatchedOption(option)) {
             String text = given.matchedOptionValue(option, "");
-            boolean isFile = option.equals("--model") && text.matches(".*\\.(onnx|npz|tflite)");
+            boolean isFile = option.equals("--model") && namesFile(text);
             overrides.option(option, isFile ? Settings.FILE : setting, text);
           }
         });
     return overrides;
+  }
+
+  /**
+   * Whether the value of {@code --model} is a file, rather than a built-in network.
+   *
+   * @throws UserError if it is a file or folder of another format
+   */
+  private static boolean namesFile(String model) {
+    if (model.matches(".*\\.(onnx|npz|tflite)")) {
+      return true;
+    }
+    boolean isBuiltIn = Architecture.networks().contains(model) || model.equals(MobileNet.NAME);
+    if (!isBuiltIn && (model.matches(".*[./].*") || new File(model).exists())) {
+      throw UserError.badInput(
+          "--model is %s; a file must end with .onnx or .npz. Load that model in Python, and write it with coppice.save(model, \"network.npz\").",
+          model);
+    }
+    return false;
   }
 }
