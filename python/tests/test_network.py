@@ -44,6 +44,19 @@ def test_training_must_not_change_frozen_tensors() -> None:
         trainer.train(work(trainer.network))
 
 
+def test_the_scales_of_a_quantised_layer_are_frozen() -> None:
+    model = network()
+    model[2].register_buffer("qweight", torch.ones(8, 8, dtype=torch.int8))
+    model[2].register_buffer("scales", torch.ones(8))
+    model.register_state_dict_post_hook(lambda _, state, *__: state.update({"0.weight.absmax": torch.ones(2)}))
+    assert Network(model).digests().keys() == {"2.qweight", "2.scales", "0.weight.absmax"}
+
+
+def test_only_npz_files_are_written(tmp_path: Path) -> None:
+    with pytest.raises(coppice.Refused, match="must end with .npz"):
+        coppice.save(network(), tmp_path / "network.safetensors")
+
+
 def test_with_noise_no_buffer_carries_one_sample_to_the_next() -> None:
     model, seen = nn.Linear(4, 3), []
     model.register_buffer("counts", torch.zeros(3, dtype=torch.long))

@@ -47,6 +47,14 @@ def pruned_round(trainer: LoopTrainer) -> Trained:
     return one_round(trainer, mask=mask, parameters=trainer.network.vector() * mask)
 
 
+def federate(trainer: LoopTrainer, rounds: int = 3) -> np.ndarray:
+    """Plays rounds in which the other partners pull the model back a little. Returns its whole change."""
+    parameters = start = trainer.network.vector()
+    for number in range(rounds):
+        parameters = parameters + 0.7 * one_round(trainer, round=number, parameters=parameters).delta
+    return parameters - start
+
+
 def test_the_update_is_what_the_loop_does_alone() -> None:
     alone, trainer = network(), private(loop)
     loss = loop(alone, samples())
@@ -57,8 +65,8 @@ def test_the_update_is_what_the_loop_does_alone() -> None:
 
 def test_only_a_parameter_named_round_gets_the_number() -> None:
     seen = []
-    one_round(private(lambda model, data, round: seen.append((round, data[0]))), round=7)
-    one_round(private(lambda model, data, epochs=2: seen.append((epochs, data[0]))), round=7)
+    one_round(private(lambda model, data, round: seen.append((round, loop(model, data)))), round=7)
+    one_round(private(lambda model, data, epochs=2: seen.append((epochs, loop(model, data)))), round=7)
     assert [number for number, _ in seen] == [7, 2]
     with pytest.raises(coppice.Refused, match=r"\(model, data, round\): missing .* 'epochs'"):
         private(lambda model, data, epochs: None)
@@ -104,15 +112,92 @@ def test_training_a_copy_causes_a_warning(capsys: pytest.CaptureFixture[str]) ->
     assert "trains a copy" in capsys.readouterr().out
 
 
+def test_a_loop_must_not_replace_the_weights_of_the_round() -> None:
+    def resuming(model: torch.nn.Module, data: Any) -> None:
+        model.load_state_dict(saved.get("state", model.state_dict()))
+        loop(model, data)
+        saved["state"] = copy.deepcopy(model.state_dict())
+
+    def by_hand_from_the_start(model: torch.nn.Module, data: Any) -> None:
+        model.load_state_dict(network().state_dict())
+        cross_entropy(model(data[:][0]), data[:][1]).backward()
+        for value in model.parameters():
+            value.data -= value.grad
+
+    def ending_with_an_older_best(model: torch.nn.Module, data: Any) -> None:
+        loop(model, data)
+        best = saved.setdefault("state", copy.deepcopy(model.state_dict()))
+        loop(model, data)
+        model.load_state_dict(best)
+
+    def resuming_one_layer_after_a_trial(model: torch.nn.Module, data: Any) -> None:
+        model(data[:][0]).sum().backward()
+        model[3].load_state_dict(saved.get("state", model[3].state_dict()))
+        loop(model, data)
+        saved["state"] = copy.deepcopy(model[3].state_dict())
+
+    def resetting(model: torch.nn.Module, data: Any) -> None:
+        model[0].reset_parameters()
+        model[3].reset_parameters()
+        loop(model, data)
+
+    for train in (
+            resuming, by_hand_from_the_start, ending_with_an_older_best, resuming_one_layer_after_a_trial, resetting):
+        saved: dict[str, Any] = {}
+        with pytest.raises(coppice.Refused, match="In round 1, .* your checkpoint"):
+            federate(private(train))
+
+
+@pytest.mark.parametrize("constrain", [
+    lambda value: value.clamp_(-0.05, 0.05), lambda value: value.mul_(0.9),
+    lambda value: value.div_(value.norm(dim=-1, keepdim=True))])
+def test_a_loop_may_constrain_weights_and_return_to_its_best_epoch(constrain: Callable[..., Any]) -> None:
+    def train(model: torch.nn.Module, data: Any) -> None:
+        for value in (model[0].weight, model[3].weight, model[3].bias):
+            constrain(value.data)
+        loop(model, data)
+        best = copy.deepcopy(model.state_dict())
+        loop(model, data)
+        model.load_state_dict(best)
+
+    assert federate(private(train), rounds=5).any()
+
+
+def test_noise_that_is_removed_before_the_step_is_no_checkpoint() -> None:
+    def train(model: torch.nn.Module, data: Any) -> None:
+        clean = copy.deepcopy(model.state_dict())
+        for value in model.parameters():
+            value.data += 0.1 * torch.randn_like(value)
+        cross_entropy(model(data[:][0]), data[:][1]).backward()
+        model.load_state_dict(clean)
+        torch.optim.SGD(model.parameters(), 0.01).step()
+
+    assert federate(private(train)).any()
+
+
+def test_only_the_first_and_the_last_round_may_have_rate_0() -> None:
+    def scheduled(*rates: float) -> LoopTrainer:
+        def train(model: torch.nn.Module, data: Any, round: int) -> None:
+            cross_entropy(model(data[:][0]), data[:][1]).backward()  # also moves the running statistics
+            torch.optim.SGD(model.parameters(), rates[round]).step()
+
+        (trainer := private(train)).prepare({"rounds": 3})
+        return trainer
+
+    federate(scheduled(0, 0.1, 0))
+    with pytest.raises(coppice.Refused, match="has not changed the weights in round 1, so no update was sent"):
+        federate(scheduled(0.1, 0, 0))
+
+
 class Numbers:
     classes = ["even", "odd"]
     shift = 0
 
-    def __init__(self) -> None:
-        self.targets, self.tensors = list(range(60)), (torch.arange(60),)
+    def __init__(self, count: int = 60) -> None:
+        self.targets, self.tensors = list(range(count)), (torch.arange(count),)
 
     def __len__(self) -> int:
-        return 60
+        return len(self.targets)
 
     def __getitem__(self, index: Any) -> Any:
         return self.tensors[0][index] + self.shift
@@ -138,6 +223,30 @@ def test_the_function_may_set_a_transform() -> None:
     plain = copy.copy(data)
     data.shift = 100
     assert [data[1], plain[1], original[1]] == [101, 1, 1]
+
+
+def test_a_picture_with_a_new_transform_is_read_once_and_still_checked() -> None:
+    class Pictures(Numbers):
+        transform = None
+
+        def __getitem__(self, index: Any) -> Any:
+            reads.append(index)
+            picture = super().__getitem__(index)
+            return self.transform(picture) if self.transform else picture, self.targets[index]
+
+    reads: list[int] = []
+    data = private(loop, original := Pictures()).allowed().view()
+    data.transform = torch.neg
+    reads.clear()
+    assert data[7] == (-7, 7) and reads == [7]
+    original.tensors[0][7] = 99
+    with pytest.raises(ChangedError):
+        data[7]
+
+
+def test_tokens_have_the_same_hash_in_a_list_and_in_a_tuple() -> None:
+    for tokens in ([0, -100, 2**40], [1, True], [2**70, 1], []):
+        assert content(tokens) == content(tuple(tokens))
 
 
 def test_few_or_repeated_samples_cause_warnings(capsys: pytest.CaptureFixture[str]) -> None:

@@ -175,7 +175,7 @@ def test_tensors_are_found_by_name() -> None:
     assert list(network.tensors) == ["gru.weight_ih_l0", "gru.weight_hh_l0", "out.weight", "out.bias"]
     network.load(np.arange(27, dtype=np.float32))
     assert model["out"].weight.tolist() == [[24, 25]] and model["out"].bias.tolist() == [26]
-    assert network.arrange(definition[:3]) == "out.bias is missing in its network, but [1] in yours"
+    assert network.arrange(definition[:3]).startswith("out.bias is missing in its network, but [1] in yours; libraries")
 
 
 def test_rare_classes_count_more() -> None:
@@ -252,7 +252,8 @@ def test_no_tensor_stays_on_the_wrong_device() -> None:
 
 
 def test_training_stays_where_the_model_is() -> None:
-    assert SgdTrainer(network().to("meta"), samples(), cross_entropy, None, None).device.type == "meta"
+    (model := network()).to = None  # it may be spread over several GPUs
+    assert SgdTrainer(model, samples(), cross_entropy, None, None).device.type == "cpu"
 
 
 def test_runs_do_not_mix() -> None:

@@ -130,7 +130,7 @@ class ClientTrainer(ABC):
         try:
             trained, samples = self.fitted(work)
         except ReplyError as e:
-            raise Refused(f"Your client fails: {e}.", "NETWORK") from None
+            raise Refused(f"Your client fails: {e}.", "SCRIPT") from None
         if self.is_private and samples < MIN_SAMPLES:
             raise Refused(f"Your client has used only {samples} samples; {NEEDS_SAMPLES}.", "SAMPLES")
         return trained

@@ -6,6 +6,7 @@ This protects against accidents only, because a script can always reach its own 
 import contextlib
 import copy
 import inspect
+import sys
 from collections.abc import Iterator, Sequence, Sized
 from types import MethodType
 from typing import Any
@@ -32,19 +33,43 @@ class Cohort:
         self.marks.share_memory_()  # type: ignore[no-untyped-call]  # a loader's workers set them, too
         self.was_read = False
         self.edited: Any = None  # a copy of the data set, once the function has set an attribute such as transform
-        self.selected = data.select(indices) if hasattr(data, "select_columns") else None  # Hugging Face's kind
         self.cuts: dict[str, Any] = {}
+        self.selected: Any = None
+        if is_hugging_face(data):
+            from coppice._privacy.hugging_face import watched
+
+            self.selected = watched(data.select(indices), self.marks)
+
+    def view(self) -> Any:
+        """What the function gets. Libraries such as TRL accept only a real data set of Hugging Face."""
+        return AllowedSamples(self) if self.selected is None else self.selected
 
     def sample(self, position: int) -> Any:
         index = int(self.indices[position])
-        sample = self.data[index]
         self.marks[position] |= READ
-        if self.hashed and not self.hashed.is_known(index, sample):
+        sample, raw = (self.data[index], None) if self.edited is None else self.edited_sample(index)
+        if not self.hashed or self.hashed.is_known(index, sample if raw is None else raw):
+            return sample
+        if self.edited is None or not self.hashed.is_known(index, self.data[index]):
             self.marks[position] |= CHANGED
             raise ChangedError
-        if self.selected is not None:
-            return self.selected[position]
-        return sample if self.edited is None else self.edited[index]
+        return sample
+
+    def edited_sample(self, index: int) -> tuple[Any, Any]:
+        """A sample, and perhaps the same without its transform. That saves reading a picture again for its hash."""
+        transform = getattr(self.edited, "transform", None)
+        seen: list[Any] = []
+        if not (self.hashed and callable(transform)):
+            return self.edited[index], None
+
+        def noting(*inputs: Any, **named: Any) -> Any:
+            seen.extend(inputs)
+            return transform(*inputs, **named)
+
+        twin = copy.copy(self.edited)
+        twin.transform = noting
+        sample = twin[index]
+        return sample, (seen[0], *sample[1:]) if seen and isinstance(sample, tuple) else None
 
     def batch(self, key: Any) -> Any:
         """The result of indexing with a slice, a list, or the name of a column."""
@@ -54,8 +79,6 @@ class Cohort:
             return self.cut(self.data)[key]
         positions = np.arange(len(self.indices))[key].tolist()
         self.marks[positions] |= READ_IN_BULK
-        if self.selected is not None:
-            return self.selected[positions]
         indices = self.indices[positions].tolist()
         return picked(self.data, indices) if isinstance(self.data, (list, tuple)) else self.source()[indices]
 
@@ -65,8 +88,8 @@ class Cohort:
     def attribute(self, name: str, view: "AllowedSamples") -> Any:
         source = self.source()
         declared = inspect.getattr_static(type(source), name, None)
-        if self.selected is not None or type(source) in (torch.Tensor, np.ndarray, list):
-            value = getattr(self.selected or picked(source, self.indices.tolist()), name)
+        if type(source) in (torch.Tensor, np.ndarray, list):
+            value = getattr(picked(source, self.indices.tolist()), name)
             self.marks |= READ_IN_BULK if callable(value) else 0
             return value
         if inspect.isfunction(declared):  # methods and properties must see only the allowed samples
@@ -106,11 +129,15 @@ class Cohort:
         try:
             yield
             if self.hashed:
-                for position in np.flatnonzero(self.marks.numpy() == READ_IN_BULK).tolist():
+                unchecked = np.flatnonzero(self.marks.numpy() == READ_IN_BULK).tolist()
+                # A table of Hugging Face is immutable, and a new format or transform shows in any sample.
+                for position in unchecked[::1 if self.selected is None else 1 + len(unchecked) // 100]:
                     self.sample(position)
         except (IndexError, TypeError):
-            print(f"Your train function got a view of {len(self.indices)} of your {len(self.data)} samples. If it needs"
-                  " a real list or tensor, use list(data) or data[:]. Compute indices from that view.", flush=True)
+            if self.selected is None:
+                print(f"Your train function got a view of {len(self.indices)} of your {len(self.data)} samples. If it"
+                      " needs a real list or tensor, use list(data) or data[:]. Compute indices from that view.",
+                      flush=True)
             raise
         finally:
             self.cuts.clear()
@@ -121,7 +148,8 @@ class Cohort:
         if not self.was_read:
             raise Refused(
                 "Your train function has not read the data that it got, so no update was sent. Build your DataLoader"
-                " inside the function, from its second argument, which has only the samples that the run may use.")
+                " inside the function, from its second argument, which has only the samples that the run may use.",
+                "SCRIPT")
 
 
 class AllowedSamples(Dataset[Any]):
@@ -150,7 +178,7 @@ class AllowedSamples(Dataset[Any]):
     def __setattr__(self, name: str, value: Any) -> None:
         """Changes a copy, because the original's samples must keep their hashes."""
         if isinstance(value, Sized) and getattr(value, "ndim", 1) > 0 and len(value) == len(self):
-            raise Refused(f"Your train function must not replace data.{name}: do that before you call coppice.join.")
+            raise Refused(f"Your train function must not replace data.{name}: do that before you pass it.", "SCRIPT")
         self._coppice.edited = copy.copy(self._coppice.source())
         self._coppice.cuts.pop(name, None)
         setattr(self._coppice.edited, name, value)
@@ -162,6 +190,11 @@ class AllowedSamples(Dataset[Any]):
         return AllowedSamples(twin)
 
     __copy__ = __deepcopy__
+
+
+def is_hugging_face(data: Any) -> bool:
+    library = sys.modules.get("datasets.arrow_dataset")  # many projects have their own module named datasets
+    return library is not None and isinstance(data, library.Dataset)
 
 
 def picked(values: Any, indices: list[int]) -> Any:

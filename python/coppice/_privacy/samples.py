@@ -67,6 +67,8 @@ def content(sample: Any) -> bytes:
         sample = sample.tolist() if hasattr(sample, "tolist") else fields(sample)
     if isinstance(sample, Mapping):
         sample = [sample[name] for name in sorted(sample, key=str)]
+    if isinstance(sample, list) and set(map(type, sample)) == {int} and (tokens := np.array(sample)).dtype == np.int64:
+        return np.stack([np.full(len(tokens), 8, ">i8").view(np.int64), tokens], 1).tobytes()  # as below, but fast
     if isinstance(sample, (list, tuple)):
         return b"".join(len(part).to_bytes(8, "big") + part for part in map(content, sample))
     return np.asarray(sample).tobytes()

@@ -3,8 +3,10 @@
 import contextlib
 import hashlib
 from collections.abc import Iterator
+from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 import torch
 from torch import nn
 
@@ -15,6 +17,8 @@ Tensors = dict[str, torch.Tensor]
 
 # Weight normalisation divides by the norm of each row, so its tensors must not be pruned.
 WEIGHT_NORM = ("weight_g", "weight_v", "weight.original0", "weight.original1")
+
+SAME_VERSIONS = "libraries may rename tensors, so use the operator's code and library versions"
 
 
 class Network:
@@ -30,13 +34,14 @@ class Network:
             if isinstance(module, (nn.DataParallel, nn.parallel.DistributedDataParallel))][::-1]
         self.tensors: Tensors = {}  # in the order of the vector
         known = set()
+        buffers = {id(value) for value in self._buffers()}
         for name, value in self._state().items():
             if isinstance(value, (nn.UninitializedParameter, nn.UninitializedBuffer)):
                 raise Refused(f"{name} is lazy, and has no shape yet: call the model on one batch first.")
             if value.is_complex() and value.requires_grad:
                 raise Refused(f"{name} has complex numbers, which cannot travel: use torch.view_as_real.")
-            is_parameter = isinstance(value, nn.Parameter)
-            travels = value.requires_grad if is_parameter else bool(value.is_meta or value.isfinite().all())
+            travels = value.requires_grad if isinstance(value, nn.Parameter) else (
+                id(value) in buffers and bool(value.is_meta or value.isfinite().all()))
             if value.is_floating_point() and travels and id(value) not in known:
                 self.tensors[name] = value
             known.add(id(value))  # a tensor may have several names
@@ -56,12 +61,23 @@ class Network:
             self._plain(name): value for name, value in self.model.state_dict(keep_vars=True).items()
             if isinstance(value, torch.Tensor) and not name.endswith("_extra_state")}
 
+    def _buffers(self) -> Iterator[torch.Tensor]:
+        """The buffers that training may change. The scales of a quantised layer are as frozen as its weights."""
+        for module in self.model.modules():
+            own = [*module.named_parameters(recurse=False), *module.named_buffers(recurse=False)]
+            if not any("weight" in name and value.dim() > 1 and not value.is_floating_point() for name, value in own):
+                yield from module.buffers(recurse=False)
+
     def _look_up(self) -> None:
         """A module may assign new tensors to its buffers, instead of changing them in place."""
         state = self._state()
         for name, value in self.tensors.items():
-            if name not in state or state[name].numel() != value.numel():
-                raise Refused(f"{name} has changed its size, but all tensors must keep theirs.", "NETWORK")
+            if name not in state:
+                raise Refused(
+                    f"Your training has renamed or removed {name}. Build the whole model before you pass it to Coppice:"
+                    " call get_peft_model yourself, instead of giving peft_config to a trainer.", "SCRIPT")
+            if state[name].numel() != value.numel():
+                raise Refused(f"{name} has changed its size, but all tensors must keep theirs.", "SCRIPT")
         self.tensors = {name: state[name] for name in self.tensors}
 
     def _place(self) -> None:
@@ -97,18 +113,20 @@ class Network:
 
     def local_buffers(self) -> Tensors:
         """The persistent buffers that do not travel, such as counters."""
-        travelling = {id(value) for value in self.tensors.values()}
-        return {
-            name: value for name, value in self._state().items()
-            if name not in self.tensors and id(value) not in travelling and not isinstance(value, nn.Parameter)}
+        local = {id(value) for value in self._buffers()} - {id(value) for value in self.tensors.values()}
+        return {name: value for name, value in self._state().items() if name not in self.tensors and id(value) in local}
 
     def digests(self) -> dict[str, str]:
         """The SHA-256 of each frozen tensor, by name. See is_cache for the names of non-persistent buffers."""
         state = self._state()
         travelling = {id(state.get(name)) for name in self.tensors}
+        # PEFT trains a copy of a new head, and keeps the original, which is random and never computes.
+        unused = tuple({
+            name.partition(".modules_to_save.")[0] + ".original_module."
+            for name in self.tensors if ".modules_to_save." in name})
         found = {
             name: digest(value) for name, value in state.items()
-            if id(value) not in travelling and not is_counter(value)}
+            if id(value) not in travelling and not is_counter(value) and not name.startswith(unused)}
         for name, value in self.model.named_buffers():
             if self._plain(name) not in state and not is_counter(value):
                 # Each machine computes such constants itself, so their last bits may differ.
@@ -138,7 +156,8 @@ class Network:
         for name in [*shapes, *own]:
             theirs, yours = shapes.get(name, "missing"), own.get(name, "missing")
             if theirs != yours:
-                return f"{name} is {theirs} in its network, but {yours} in yours"
+                advice = f"; {SAME_VERSIONS}" if "missing" in (theirs, yours) else ""
+                return f"{name} is {theirs} in its network, but {yours} in yours{advice}"
         self.tensors = {name: self.tensors[name] for name in shapes}
         self._place()
         return None
@@ -149,6 +168,10 @@ class Network:
     def vector(self) -> Floats:
         self._look_up()
         return self.joined(self.tensors)
+
+    def of_parameters(self, vector: npt.NDArray[Any]) -> npt.NDArray[Any]:
+        """A vector without the values of buffers, which change without any training."""
+        return np.concatenate([vector[self.slices[name]] for name in self.parameters()])
 
     def joined(self, tensors: Tensors) -> Floats:
         """A new vector with these tensors in their places, and zeros elsewhere."""
@@ -174,6 +197,15 @@ class Network:
                     value.copy_(part)
                 else:  # an assigned buffer may share its memory with a sample
                     value.data = part.to(value, copy=True)
+
+
+def check_in_memory(model: nn.Module) -> None:
+    """Refuses a model whose weights cannot be read."""
+    for name, value in model.named_parameters():
+        if value.is_meta:
+            raise Refused(
+                f"{name} is not in memory, so it can be neither compared nor sent. Load the model with a device_map"
+                " that offloads nothing to disk or CPU. If it does not fit, quantise it, or use several GPUs.")
 
 
 def is_counter(value: torch.Tensor) -> bool:
@@ -206,11 +238,14 @@ def frozen_fault(digests: dict[str, str], model: Record) -> str | None:
     """Names a frozen tensor that differs from the network in a run's definition."""
     if model.get("onnx") or model.get("builtIn"):
         return None  # only coppice.save writes digests
-    names = differing(digests, {tensor["name"]: tensor["sha256"] for tensor in model.get("frozen", [])})
-    if not names:
+    theirs = {tensor["name"]: tensor["sha256"] for tensor in model.get("frozen", [])}
+    if not (names := differing(digests, theirs)):
         return None
-    return (f"your frozen tensor {names[0]} differs from the operator's, or one of you lacks it ({len(names)} in all)."
-            " Frozen tensors are not sent, so all partners must load them from one file, or set the same seed")
+    if names[0] not in digests or names[0] not in theirs:
+        owner = "you have" if names[0] in digests else "the operator has"
+        return f"only {owner} the frozen tensor {names[0]} ({len(names)} differ in all); {SAME_VERSIONS}"
+    return (f"your frozen tensor {names[0]} differs from the operator's ({len(names)} in all). Frozen tensors are not"
+            " sent, so all partners must load them from one file with the same dtype, or set the same seed")
 
 
 @contextlib.contextmanager

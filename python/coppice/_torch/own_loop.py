@@ -14,12 +14,14 @@ import torch
 from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook, register_optimizer_step_pre_hook
 from torch.utils.data import Dataset
 
-from coppice._privacy.allowed import AllowedSamples, Cohort
-from coppice._torch.network import Tensors
+from coppice._privacy.allowed import Cohort
+from coppice._torch.network import Network, Tensors
 from coppice._torch.trainer import Test, TorchTrainer
-from coppice._trainer import MIN_SAMPLES, NO_VALUES, Trained, Work
+from coppice._trainer import MIN_SAMPLES, NO_VALUES, Floats, Trained, Work
 from coppice.refused import Refused
 from coppice.table import Table
+
+MAX_JUMP = 0.1  # of the weights before a round's training begins, relative to the round's update
 
 
 class LoopTrainer(TorchTrainer):
@@ -38,6 +40,12 @@ class LoopTrainer(TorchTrainer):
         self.cohort: Sequence[int] | None = None  # None in an open run, which uses all samples
         self.cohorts: list[Cohort] = []  # all runs share them, because a function may keep its loader
         self.last_read: list[int] = []
+        self.earlier: dict[int, int] = {}  # for Continuity
+
+    def fork(self) -> "LoopTrainer":
+        forked = super().fork()
+        forked.earlier = {}
+        return forked
 
     def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
         self.cohort = super().hide_rare_values(cohort)
@@ -73,20 +81,38 @@ class LoopTrainer(TorchTrainer):
                       " last round. Unless you want that, shuffle with a new seed in each round.")
         self.last_read = read
 
+    def check_idle(self, work: Work, continuity: "Continuity") -> None:
+        """If the others send zeros, a sum shows one partner's update. Only a schedule may begin or end at rate 0."""
+        is_last = work.round + 1 == self.definition.get("rounds")
+        if work.round == 0 or (is_last and continuity.has_stepped):
+            self.warn(f"Your train function has not changed the weights in round {work.round}.")
+            return
+        advice = "It has returned to the weights that it got: choose the best among the trained epochs instead." if (
+            continuity.has_moved) else (
+            "It must train the model that it gets, with an optimiser for that model and a learning rate above 0. A"
+            " trainer or schedule that has reached its end does nothing, so create a new Trainer in each round.")
+        raise Refused(
+            f"Your train function has not changed the weights in round {work.round}, so no update was sent. {advice}",
+            "SCRIPT")
+
     @torch.enable_grad()
     def train_on(self, work: Work) -> Trained:
         self.load(work.parameters)
         model, cohort = self.network.model, self.allowed()
         masking = Masking(self.network.parameters(), self.network.masks(work.mask), work.needs_gradients)
+        continuity = Continuity(self.network, work, self.earlier)
         model.zero_grad()
-        with register_optimizer_step_pre_hook(self.before_step), masking.hooked(), cohort.watched():
-            returned = self.loop(model, AllowedSamples(cohort), **({"round": work.round} if self.takes_round else {}))
+        with (register_optimizer_step_pre_hook(self.before_step), masking.hooked(), continuity.hooked(),
+              cohort.watched()):
+            returned = self.loop(model, cohort.view(), **({"round": work.round} if self.takes_round else {}))
         self.check_reads(cohort)
-        self.check_precision()
+        self.check_precision("Your trainer has converted it: switch that off, as with bf16=False for TRL.")
         delta = self.network.vector()
         delta -= work.parameters
-        if not any(delta[self.network.slices[name]].any() for name in self.network.parameters()):
-            self.warn("Your train function has not changed the weights. It must train the model that it gets.")
+        change = self.network.of_parameters(delta)
+        continuity.check(change)
+        if not change.any():
+            self.check_idle(work, continuity)
         elif np.nan_to_num(delta[~work.mask]).any() or (work.needs_gradients and not masking.gradients):
             self.warn("Your train function trains a copy of the model, or sets weights by hand. Pruning cannot follow"
                       " that, and will cost more accuracy. Train the model that the function gets.")
@@ -103,6 +129,90 @@ def as_loss(returned: Any) -> float | None:
     if isinstance(returned, (torch.Tensor, np.floating)) and not returned.ndim:
         returned = returned.item()
     return returned if isinstance(returned, float) and math.isfinite(returned) else None
+
+
+class Continuity:
+    """Notices a loop that replaces the round's weights, as by loading a checkpoint. Its partner would train alone.
+
+    A loop may still clamp, decay or normalise weights, and return to the best step of the same round.
+    """
+
+    def __init__(self, network: Network, work: Work, earlier: dict[int, int]) -> None:
+        """earlier has the hashes of all values that this partner's tensors have had, each with its first round."""
+        self.network, self.work, self.earlier = network, work, earlier
+        names = list(network.parameters())
+        self.watched = list(dict.fromkeys(names[::1 + len(names) // 8] + names[-2:]))
+        self.moments = [self._sample()]
+        self.jumps: dict[str, float] = {}  # until the first gradient, and until the first step
+
+    @contextlib.contextmanager
+    def hooked(self) -> Iterator[None]:
+        with contextlib.ExitStack() as hooks:
+            hooks.enter_context(register_optimizer_step_pre_hook(functools.partial(self._at_first, "step")))
+            hooks.enter_context(register_optimizer_step_post_hook(lambda *_: self.moments.append(self._sample())))
+            for value in self.network.parameters().values():
+                if value.requires_grad:  # some loops change the weights without an optimiser
+                    hook = functools.partial(self._at_first, "gradient")
+                    hooks.enter_context(value.register_hook(hook))  # type: ignore[no-untyped-call]
+            yield
+
+    def _sample(self) -> torch.Tensor:
+        """Some values of each watched tensor. They stay on the device, so that no step waits for a GPU."""
+        flat = [self.network.tensors[name].detach().flatten() for name in self.watched]
+        return torch.cat([values[::1 + len(values) // 64].to(flat[0].device) for values in flat])
+
+    def _at_first(self, event: str, *_: Any) -> None:
+        if event not in self.jumps:
+            self.jumps[event] = self._jump()
+            self.moments.append(self._sample())
+
+    def _jump(self) -> float:
+        """How far the weights have moved, apart from constraints. It is 0 unless most of them have."""
+        now, loaded = self.network.vector(), self.work.parameters
+        if self.network.of_parameters(now != loaded).mean() <= self.network.of_parameters(self.work.mask).mean() / 2:
+            return 0
+        after, before = (self.network.split(torch.from_numpy(vector)) for vector in (now, loaded))
+        return math.hypot(*(unexplained(before[name], after[name]) for name in self.network.parameters()))
+
+    @property
+    def has_stepped(self) -> bool:
+        return "step" in self.jumps
+
+    @property
+    def has_moved(self) -> bool:
+        return not all(moment.equal(self.moments[0].to(moment)) for moment in self.moments)
+
+    def check(self, change: Floats) -> None:
+        """Ends the round. Raises Refused if the loop has trained, or returns, other weights than the round's."""
+        sizes = [len(range(0, size, 1 + size // 64)) for size in (
+            self.network.tensors[name].numel() for name in self.watched)]
+        # Clamped or pruned tensors may have so few different values that they repeat by chance.
+        loaded, *later = (
+            {hash(part.tobytes()) for part in np.split(moment.float().cpu().numpy(), np.cumsum(sizes)[:-1])
+             if len(np.unique(abs(part))) > 3}
+            for moment in (*self.moments, self._sample()))
+        seen = set().union(*later) - loaded
+        is_old = any(self.earlier.get(values, self.work.round) < self.work.round for values in seen)
+        # In round 0, constraints such as clamping may move the initial weights far.
+        has_jumped = self.work.round > 0 and min(self.jumps.values(), default=0) > MAX_JUMP * np.linalg.norm(change)
+        if is_old or has_jumped:
+            raise Refused(
+                f"In round {self.work.round}, your train function has replaced the model's weights, so no update was"
+                " sent. Do not reset them, or load your checkpoint of an earlier round: that undoes what the partners"
+                " have learned together. To keep the optimiser's state, create the optimiser once, outside the"
+                " function.", "SCRIPT")
+        for values in seen | loaded:
+            self.earlier.setdefault(values, self.work.round)
+
+
+def unexplained(before: torch.Tensor, after: torch.Tensor) -> float:
+    """The length of a tensor's change, apart from clamping it, or from scaling its rows or its columns."""
+    before, after = (value.reshape(len(value) if value.dim() > 1 else 1, -1) for value in (before, after))
+    guesses = [before.clamp(after.min(), after.max())]
+    for dim in (0, 1):
+        if before.shape[dim] > 1:
+            guesses.append(before * ((after * before).sum(dim, True) / before.square().sum(dim, True)).nan_to_num())
+    return min(float((after - guess).norm()) for guess in guesses)
 
 
 class OptimiserStates:

@@ -270,7 +270,7 @@ class SgdTrainer(TorchTrainer):
             class_weights: list[float] | None = None, sums_gradients: bool = True,
     ) -> tuple[Tensors, torch.Tensor]:
         """Trains the active weights. Returns the summed gradients of all weights, and the summed loss."""
-        active = {name: value.to(self.device) for name, value in active.items()}
+        active = {name: value.to(network.tensors[name].device) for name, value in active.items()}
         parameters = network.parameters()
         gradients = {name: torch.zeros_like(value) for name, value in parameters.items() if sums_gradients}
         total = torch.zeros((), device=self.device)
@@ -281,7 +281,7 @@ class SgdTrainer(TorchTrainer):
             network.model.zero_grad()
             loss = self.loss_of(network.model, batch, weights)
             loss.backward()  # type: ignore[no-untyped-call]
-            total += loss.detach()
+            total += loss.detach().to(self.device)
             with torch.no_grad():
                 for name, value in parameters.items():
                     if value.grad is not None:

@@ -11,7 +11,7 @@ from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset
 
 from coppice._privacy.anonymity import Anonymity
 from coppice._privacy.samples import HashedSamples
-from coppice._torch.network import Network, Tensors, differing, frozen_fault, is_cache, keeping_modes
+from coppice._torch.network import Network, Tensors, check_in_memory, differing, frozen_fault, is_cache, keeping_modes
 from coppice._trainer import NEEDS_CLASSES, Floats, Record, Tested, Trained, Work
 from coppice.refused import Refused
 from coppice.table import Table, encode
@@ -26,6 +26,10 @@ def check_samples(data: Any) -> None:
         raise Refused(
             "Give the data set instead of its DataLoader. To keep its sampler and collate_fn, pass your training loop"
             " as train=, and build the loader there; loss= makes plain batches of its own.")
+    if isinstance(data, Mapping) and data and 0 not in data:
+        raise Refused(
+            f"The data are a {type(data).__name__} with the keys {', '.join(map(str, list(data)[:3]))}. Give one data"
+            ' set with samples by index, such as data["train"].')
     if isinstance(data, IterableDataset) or not isinstance(data, Sized) or hasattr(data, "iloc"):
         raise Refused("The data must be a data set with a length and samples by index, such as a TensorDataset.")
     if not len(data):
@@ -51,12 +55,14 @@ class TorchTrainer:
     def __init__(
             self, model: torch.nn.Module, data: Dataset[Any] | Table | None, device: str | torch.device | None,
             test: Any) -> None:
-        try:
-            self.device = torch.device(device or next((value.device for value in model.parameters()), "cpu"))
-            model.to(self.device)
-        except (AssertionError, RuntimeError) as e:
-            raise Refused(f'device="{device}" cannot be used: {e}') from None
+        check_in_memory(model)
+        if device is not None:  # otherwise the script may have spread the model over several devices
+            try:
+                model.to(device)
+            except (AssertionError, RuntimeError, ValueError) as e:
+                raise Refused(f'device="{device}" cannot be used: {e}') from None
         self.network = Network(model)
+        self.device = next(model.parameters()).device  # for the batches
         self.frozen = self.network.digests()
         self.warned: set[str] = set()
         if extra := [name for name in model.state_dict() if name.endswith("_extra_state")]:
@@ -64,7 +70,7 @@ class TorchTrainer:
         if loose := self.network.loose_tensors():
             self.warn(f"{loose[0]} is a plain attribute, so it is neither sent nor compared. If all partners need the"
                       " same values, use register_buffer.")
-        self.check_precision()
+        self.check_precision("Convert it with model.float(), and use torch.autocast for mixed precision.")
         if isinstance(data, Table) and data.targets is None:
             raise Refused("A Table needs targets.")
         if data is not None:
@@ -85,12 +91,10 @@ class TorchTrainer:
             except TypeError as e:
                 raise Refused(f"test= must be a function of the model alone: {e}.") from None
 
-    def check_precision(self) -> None:
+    def check_precision(self, advice: str) -> None:
         for name, value in self.network.parameters().items():
             if value.itemsize < 4:
-                raise Refused(
-                    f"{name} is {value.dtype}, in which small changes get lost. Keep the trained weights in float32,"
-                    " and use torch.autocast for mixed precision.")
+                raise Refused(f"{name} is {value.dtype}, in which small changes get lost. {advice}", "SCRIPT")
 
     def warn(self, sentence: str) -> None:
         if sentence not in self.warned:
@@ -186,11 +190,18 @@ class TorchTrainer:
     def check_frozen(self) -> None:
         """If training changes what does not travel, each partner ends with another model."""
         for name in differing(self.frozen, self.network.digests()):
+            if name not in self.frozen:
+                raise Refused(
+                    f"Your training has added {name}. Build the whole model before you pass it to Coppice. For TRL's"
+                    " reference adapter, give the trainer a copy of the initial model as ref_model=.", "SCRIPT")
             if not is_cache(name):
+                advice = (
+                    "Merging adapters changes the base for good, so merge a copy of the model."
+                    if ".base_layer." in name else
+                    "Make it a trainable parameter or a finite float buffer from the start, also for coppice.save.")
                 raise Refused(
                     f"Your training has changed {name}, which is not sent, so the partners' models would differ."
-                    " Make it a trainable parameter or a finite float buffer from the start, also for coppice.save.",
-                    "NETWORK")
+                    f" {advice}", "SCRIPT")
             self.warn(f"Your training changes the non-persistent buffer {name}, so each partner has its own values.")
 
     def train_on(self, work: Work) -> Trained:
