@@ -1,8 +1,10 @@
 """Federated learning with your own PyTorch network, through the invitation that you have from an operator."""
 
 import contextlib
+import functools
 import os
-from collections.abc import Callable, Iterator, Mapping
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -12,7 +14,7 @@ from coppice._flower.client import WRAP, Config, FlowerTrainer, NumPyClient
 from coppice._pipe.bridge import Bridge
 from coppice._pipe.child import Child
 from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
-from coppice.reading import open_run
+from coppice.reading import SimulatedRun, open_run
 from coppice.refused import Refused, SuspectModel
 from coppice.table import Table
 
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 
     from coppice._torch.trainer import Test
 
-__all__ = ["Refused", "SuspectModel", "Table", "evaluate", "join", "open", "save"]
+__all__ = ["Refused", "SuspectModel", "Table", "evaluate", "join", "open", "save", "simulate"]
 
 open = open_run
 
@@ -91,7 +93,8 @@ def join(
         SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own. The model then
             has the weights that it had before this call.
     """
-    trainer = _trainer(model, data, loss, step, device, test, client, run_config, node_config, train)
+    _check_one_process()
+    trainer = _trainer_for(model, data, loss, step, device, test, client, run_config, node_config, train)
     takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
     if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
@@ -103,6 +106,81 @@ def join(
             ownLoop=train is not None, buffers=list(trainer.buffers),
             keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
+
+
+def simulate(
+        *,
+        model: "torch.nn.Module",
+        data: "Dataset[Any] | Sequence[Dataset[Any]]",
+        train: Callable[..., Any] | None = None,
+        loss: "Callable[[Any, Any], torch.Tensor] | None" = None,
+        step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None" = None,
+        device: "str | torch.device | None" = None,
+        test: "Dataset[Any] | Test | None" = None,
+        rounds: int | None = None,
+        density: float | None = None,
+        settings: Mapping[str, Any] | None = None,
+        directory: str | os.PathLike[str] | None = None,
+) -> SimulatedRun:
+    """Rehearses a private coalition on this machine, with the real protocol and checks. It asks no questions.
+
+    The partners take turns, each with its own copy of the model. In the end, the model has the verified weights of the
+    last round. After an error or Ctrl-C, it has those from before the call.
+
+    Args:
+        model: Any network. Frozen parameters are not sent.
+        data: A list with one data set for each of at least three partners. A single data set is split at random among
+            three. Each partner needs 50 samples.
+        train: Your training loop. Each round calls train(model, data) for each partner, so use these two arguments
+            rather than global variables. A parameter named round gets the round's number, from 0. If the function
+            returns a float, that is shown as its loss.
+        loss: Instead of train, lets Coppice train with plain SGD on pairs of input and target. loss(outputs, targets)
+            is the mean over a batch.
+        step: Instead of loss, for other data than pairs. step(model, batch) gives the loss of a batch.
+        device: Where to train, such as "cuda". By default, the model stays where it is.
+        test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
+            instead. It runs before the first round, and after each.
+        rounds: How often the partners train and average. By default, as many as 'coppice run start' would choose.
+        density: The share of the trainable weights that pruning leaves, such as 0.3. It needs at least six rounds. By
+            default, nothing is pruned.
+        settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "prunefl"}.
+        directory: A new directory for the log, which can reveal your data. By default, one in coppice-data.
+
+    Returns:
+        What coppice.open returns. Its figures have each round's scores, and its traffic has one partner's bytes.
+
+    Raises:
+        Refused: If the arguments are unusable, or a real partner could not take part. Errors of your own functions
+            reach you unchanged.
+        SuspectModel: A kind of Refused, if one partner's updates were far longer than another's.
+    """
+    from coppice._simulation import Partner, Simulation, divided, kept_by_script, private_directory
+
+    _check_one_process()
+    if not (train or loss or step):
+        raise Refused("Give train, loss or step.")
+    parts = divided(data)
+    # First, because it moves the model to the device, and finds most mistakes before the model is copied.
+    tester = _trainer_for(model, next(iter(parts.values())), loss, step, device, test, train=train)
+    kept = kept_by_script(model)
+    partners = {
+        name: Partner(model, kept, functools.partial(_trainer_for, data=part, loss=loss, step=step, train=train))
+        for name, part in parts.items()}
+    with private_directory(directory) as home:
+        save(model, home / "network.npz")
+        return Simulation(model, partners, None if test is None else tester, has_own_loop=train is not None).play(
+            home, settings or {}, rounds=rounds, density=density)
+
+
+def _check_one_process() -> None:
+    """For each further GPU, torchrun and Lightning start the whole script again."""
+    group = sys.modules.get("torch.distributed")
+    has_rank = group is not None and group.is_available() and group.is_initialized() and group.get_rank() > 0
+    if has_rank or os.environ.get("LOCAL_RANK", "0") not in ("", "0", "-1"):
+        raise Refused(
+            "Your script was started once for each device, but a partner must train in one process. Give Lightning's"
+            " Trainer devices=1, or start the script with python instead of torchrun or accelerate. To use several"
+            " GPUs in one process, take DataParallel or a device_map.")
 
 
 @contextlib.contextmanager
@@ -164,7 +242,7 @@ def evaluate(
     """
     trainer: Trainer
     if test is None:
-        trainer = _trainer(model, data, loss, step, device, data, client, run_config, node_config)
+        trainer = _trainer_for(model, data, loss, step, device, data, client, run_config, node_config)
     elif model is None or any(given is not None for given in (data, loss, step, client)):
         raise Refused("test= needs model=, and replaces data, loss, step and client: leave those out.")
     else:
@@ -174,12 +252,12 @@ def evaluate(
     return Bridge(trainer).serve(Child("evaluate", directory=directory, run=run))
 
 
-def _trainer(
+def _trainer_for(
         model: "torch.nn.Module | None", data: "Dataset[Any] | Table | None",
         loss: "Callable[[Any, Any], torch.Tensor] | None",
-        step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None", device: "str | torch.device | None",
-        test: "Dataset[Any] | Table | Test | None", client: Any, run_config: Config | None, node_config: Config | None,
-        train: Callable[..., Any] | None = None,
+        step: "Callable[[torch.nn.Module, Any], torch.Tensor] | None", device: "str | torch.device | None" = None,
+        test: "Dataset[Any] | Table | Test | None" = None, client: Any = None, run_config: Config | None = None,
+        node_config: Config | None = None, train: Callable[..., Any] | None = None,
 ) -> Trainer:
     if train is not None and any(given is not None for given in (loss, step, client)):
         raise Refused("train= replaces loss, step and client: leave those out.")
@@ -218,6 +296,8 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
         Refused: For any other kind of model or file.
         OSError: If the file cannot be written.
     """
+    if not os.fspath(file).endswith(".npz"):  # NumPy would silently add that ending
+        raise Refused(f"coppice.save writes NumPy's format, so the name {file} must end with .npz.")
     if isinstance(model, list):
         np.savez_compressed(file, *(np.asarray(array, np.float32) for array in model))
     elif isinstance(model, Mapping):
@@ -228,8 +308,9 @@ def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.P
     elif not hasattr(model, "state_dict"):
         raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
     else:
-        from coppice._torch.network import Network
+        from coppice._torch.network import Network, check_in_memory
 
+        check_in_memory(model)
         network = Network(model)
         vector = network.vector()
         arrays: dict[str, Any] = {

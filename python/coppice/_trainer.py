@@ -80,9 +80,11 @@ class Tested:
         samples = int(named.pop("samples", 0)) if "loss" in named else 0
         return Tested(samples, named.get("loss", math.nan), Judged(named.get("accuracy", math.nan)), named)
 
+    def scores(self) -> dict[str, float]:
+        return self.named or {**figures(*self.judged), "loss": self.loss}
+
     def __str__(self) -> str:
-        named = self.named or {**figures(*self.judged), "loss": self.loss}
-        return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in named.items())
+        return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in self.scores().items())
 
 
 def figures(accuracy: float, answers: Record | None) -> dict[str, float]:

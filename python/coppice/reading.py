@@ -3,7 +3,7 @@
 import os
 import weakref
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from coppice._pipe.bridge import floats
 from coppice._pipe.child import Child, Message
@@ -123,10 +123,11 @@ class OpenedRun:
         Raises:
             Refused: If the run has another network, or if the log has no model of that round that verifies.
         """
-        from coppice._torch.network import Network, frozen_fault
+        from coppice._torch.network import Network, check_in_memory, frozen_fault
 
         if not self.definition.get("model"):
             raise Refused(f"Run {self.id} has a network of Coppice: get it with 'coppice model export {self.id}'.")
+        check_in_memory(model)
         network = Network(model)
         theirs = self.definition["model"]
         if fault := network.arrange(theirs["tensors"]) or frozen_fault(network.digests(), theirs):
@@ -144,6 +145,35 @@ class OpenedRun:
             Refused: Unless the run was opened in a partner's directory.
         """
         self.reader.read("accept", run=self.id)
+
+
+class Traffic(NamedTuple):
+    """The bytes that one partner has exchanged with the host, without the headers of HTTP and TLS."""
+
+    sent: int
+    received: int
+
+
+class SimulatedRun(OpenedRun):
+    """What coppice.simulate returns.
+
+    Attributes:
+        traffic: That of the first partner and its keeper, in the whole run.
+        directory: The run's evidence, for coppice.open and 'coppice audit verify --bundle'.
+    """
+
+    def __init__(
+            self, reader: Reader, definition: Record, odds: list[float], rounds: dict[int, Record], traffic: Traffic,
+    ) -> None:
+        super().__init__(reader, definition, odds)
+        self._rounds = rounds
+        self.traffic = traffic
+        self.directory = reader.directory
+
+    @property
+    def figures(self) -> "pd.DataFrame":
+        """All scores of test= after each round, and the first partner's traffic until then. -1 is the initial model."""
+        return frame("round", [{**self._rounds[number], "round": number} for number in sorted(self._rounds)])
 
 
 def pandas() -> Any:

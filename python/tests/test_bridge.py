@@ -38,6 +38,12 @@ def test_another_network_is_refused() -> None:
         prepared(trainer, run, trains=False)
 
 
+def test_a_second_process_of_the_same_script_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("LOCAL_RANK", "1")
+    with pytest.raises(coppice.Refused, match="devices=1"):
+        coppice.join("a.invitation", model=torch.nn.Linear(4, 3), data=samples(), loss=cross_entropy)
+
+
 def test_another_build_is_refused(bundle: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("coppice._pipe.child.PROTOCOL", 0)
     with pytest.raises(coppice.Refused, match="does not fit this build of Coppice"):

@@ -66,16 +66,21 @@ class Bridge:
     def _reply(self, call: Record, arrays: list[Part]) -> Message:
         """A failure does not end the script at once, because the others may need its keeper."""
         try:
-            return self._compute(call, arrays)
-        except ChangedError:
-            return {"changed": True}, []
+            return self.answer(call, arrays)
         except Refused as e:
             return {"refused": str(e), "reason": e.reason}, []
         except Exception as e:
             sentence = f"Your script fails with {e!r}."
             self.errors[sentence] = e
             traceback.print_exc()  # at once, because the script may stay for hours as a keeper
-            return {"refused": sentence, "reason": "DATA"}, []
+            return {"refused": sentence, "reason": "SCRIPT"}, []
+
+    def answer(self, call: Record, arrays: list[Part]) -> Message:
+        """Raises Refused, and the errors of the script's own code."""
+        try:
+            return self._compute(call, arrays)
+        except ChangedError:
+            return {"changed": True}, []
 
     def _compute(self, call: Record, arrays: list[Part]) -> Message:
         match call["type"]:
@@ -135,7 +140,7 @@ def prepared(original: Trainer, definition: Record, trains: bool) -> Trainer:
     trainer, run = original.fork(), definition["runId"]
     away = f"You cannot take part in run {run}"
     if fault := trainer.arrange(definition["model"]["tensors"]) or trainer.frozen_fault(definition["model"]):
-        raise Refused(f"{away if trains else f'This is not the network of run {run}'}: {fault}.", "NETWORK")
+        raise Refused(f"{away if trains else f'This is not the network of run {run}'}: {fault}.", "OTHER_NETWORK")
     if fault := trainer.prepare(definition):
         raise Refused(f"{away if trains else f'Your data do not fit run {run}'}: {fault}.")
     if trains and (fault := trainer.unsupported(definition) or trainer.rehearse()):
@@ -146,7 +151,9 @@ def prepared(original: Trainer, definition: Record, trains: bool) -> Trainer:
 def scores(tested: Tested | None) -> Record:
     if not tested:
         return {}
-    return {"samples": int(tested.samples), "loss": tested.loss, "text": str(tested), **tested.judged._asdict()}
+    return {
+        "samples": int(tested.samples), "loss": tested.loss, "text": str(tested), "named": tested.scores(),
+        **tested.judged._asdict()}
 
 
 def floats(data: Part) -> Floats:

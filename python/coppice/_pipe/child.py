@@ -9,6 +9,7 @@ import io
 import json
 import logging
 import os
+import signal
 import struct
 import subprocess
 import sys
@@ -22,7 +23,7 @@ from typing import Any
 from coppice._trainer import Record
 from coppice.refused import Refused
 
-PROTOCOL = 3  # a clone may be newer than its build
+PROTOCOL = 4  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
 
 DIAGNOSTICS = logging.getLogger("coppice.diagnostics")
@@ -73,9 +74,14 @@ class Child:
         self.input, self.output = os.fdopen(our_input, "rb"), os.fdopen(our_output, "wb")
         OUTPUTS.add(self.output)
         self.sending = threading.Lock()
+        self.has_started = False
+        words, environment = ["python"], dict(os.environ)
+        if task == "simulate":
+            words.append("--simulate")
+            environment["NO_PROXY"] = f"{environment.get('NO_PROXY') or environment.get('no_proxy', '')},127.0.0.1"
         try:
             self.process = subprocess.Popen(
-                [command, "python", f"/dev/fd/{its_input}", f"/dev/fd/{its_output}"],
+                [command, *words, f"/dev/fd/{its_input}", f"/dev/fd/{its_output}"], env=environment,
                 stdin=subprocess.DEVNULL, pass_fds=(its_input, its_output),
                 start_new_session=True)  # Ctrl-C is for the script
         except OSError as e:
@@ -92,7 +98,9 @@ class Child:
         self.close()
 
     def close(self) -> None:
-        self.process.kill()  # it stores everything before it acts
+        if self.is_alive():  # it stores everything before it acts
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.process.pid, signal.SIGKILL)  # in a clone, its group may be building Coppice
         self.process.wait()
         self.input.close()
         with self.sending, contextlib.suppress(BrokenPipeError):
@@ -114,7 +122,7 @@ class Child:
         """Ends when the task is done. Raises Refused if the task fails, or the process dies."""
         while True:
             head, *arrays = (self._read(self._number()) for _ in range(self._number()))
-            fields = json.loads(head)
+            fields, self.has_started = json.loads(head), True
             match fields["type"]:
                 case "done":
                     return
@@ -134,7 +142,7 @@ class Child:
     def _read(self, count: int) -> bytearray:
         data = bytearray(count)  # writable, so that PyTorch can use it without a copy
         if self.input.readinto(data) < count:
-            raise Refused(
-                f"Coppice's Java process has ended with exit code {self.process.wait()}: start the same script again"
-                " to continue.")
+            advice = "start the same script again to continue" if self.has_started else (
+                "run 'coppice --version' in a terminal, which shows why, and offers a JDK if you have none")
+            raise Refused(f"Coppice's Java process has ended with exit code {self.process.wait()}: {advice}.")
         return data

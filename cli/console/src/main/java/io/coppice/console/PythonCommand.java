@@ -3,6 +3,7 @@ package io.coppice.console;
 import io.coppice.common.Shell;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
+import io.coppice.experiments.simulation.ScriptSimulation;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.python.Pipe;
 import io.coppice.partner.python.ScriptPartner;
@@ -12,7 +13,9 @@ import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code coppice python}: the child process of the Python package. */
@@ -23,6 +26,10 @@ final class PythonCommand extends Subcommand {
 
   @Parameters(index = "1", paramLabel = "OUT")
   private File toScript;
+
+  /** The launcher sees this option, and gives the process the memory of a host. */
+  @Option(names = "--simulate")
+  private boolean simulates;
 
   @Override
   protected void execute() throws IOException, InterruptedException {
@@ -40,7 +47,10 @@ final class PythonCommand extends Subcommand {
     PlainWriter screen = new PlainWriter(new PrintWriter(pipe.screen()));
     try {
       for (Pipe.Message task = pipe.open(); ; task = pipe.nextTask()) {
-        if (task.type().equals("join")) {
+        if (simulates) {
+          LogFile.open(Path.of(task.text("directory").orElseThrow(), "coppice.log"));
+          new ScriptSimulation(pipe, task, screen).play();
+        } else if (task.type().equals("join")) {
           ScriptPartner partner = new ScriptPartner(pipe, task, screen);
           LogFile.open(partner.home().file("coppice.log"));
           partner.takePart(new TerminalApprover(pipe.keyboard(), screen));
@@ -48,7 +58,7 @@ final class PythonCommand extends Subcommand {
           new ScriptReader(pipe, task, screen).answer();
         }
       }
-    } catch (RuntimeException | OutOfMemoryError e) {
+    } catch (IOException | RuntimeException | OutOfMemoryError e) {
       LogFile.record(e);
       pipe.fail(e);
       failed = true;

@@ -112,7 +112,6 @@ public final class Host implements AutoCloseable {
     List<Diagnostic> warnings = new ArrayList<>();
     HostServices services = startServices(coalition, options, warnings::add);
     try {
-      services.page(); // starts it
       coalition.writeCluster(services.log().cluster());
       int port = options.port().orElse(coalition.address().getPort());
       return new Host(coalition, services, port, warnings);

@@ -80,7 +80,19 @@ public final class RunStarter {
       boolean acceptsMismatch,
       boolean ifAbsent,
       boolean dryRun,
-      List<String> typed) {}
+      List<String> typed) {
+
+    public static final Options NONE =
+        new Options(
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            false,
+            false,
+            false,
+            List.of());
+  }
 
   private final ClusterOptions cluster;
   private final Sizing sizing;

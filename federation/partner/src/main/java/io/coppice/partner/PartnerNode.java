@@ -31,6 +31,7 @@ import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
+import io.coppice.protocol.relay.Traffic;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LogKeys;
@@ -754,6 +755,11 @@ public final class PartnerNode implements AutoCloseable {
         TrainingPlans.find(log, Optional.of(runId))
             .orElseThrow(() -> UserError.badInput("There is no run %s.", runId));
     new SuspectModels(home).accept(run.digest(), log.state(run).lastClosedRound());
+  }
+
+  /** What agent and keeper have sent and received since this node started. */
+  public Traffic traffic() {
+    return RelayTransport.of(log.cluster()).traffic();
   }
 
   /**

@@ -23,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
@@ -108,6 +109,7 @@ public final class RelayClient {
       return HttpResponse.BodySubscribers.ofByteArrayConsumer(
           piece -> {
             piece.ifPresent(body::writeBytes);
+            piece.ifPresent(bytes -> received.add(bytes.length));
             silentSince = System.nanoTime();
             heard = silentSince;
           });
@@ -128,6 +130,9 @@ public final class RelayClient {
   private HttpClient http;
 
   private volatile long heard = System.nanoTime();
+
+  private final LongAdder sent = new LongAdder();
+  private final LongAdder received = new LongAdder();
 
   /** Whether a request has given up retrying since the relay last answered. */
   private final AtomicBoolean isAway = new AtomicBoolean();
@@ -189,6 +194,10 @@ public final class RelayClient {
    */
   byte[] upload(Supplier<Request> tries, boolean isPatient) {
     return ask(tries, isPatient ? FOREVER : PATIENCE, null).body();
+  }
+
+  Traffic traffic() {
+    return new Traffic(sent.sum(), received.sum());
   }
 
   /** Whether any request has got a byte lately. */
@@ -379,6 +388,7 @@ public final class RelayClient {
     IOException failure;
     try {
       HttpResponse<Void> answer = await(coming, arrival, silence, arrived);
+      sent.add(request.body().length);
       boolean wantsLogin = answer.headers().firstValue(LOGIN_HEADER).isPresent();
       return new Answer(answer.statusCode(), wantsLogin, arrival.body.toByteArray(), true);
     } catch (ExecutionException e) {

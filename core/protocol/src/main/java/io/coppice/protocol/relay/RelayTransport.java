@@ -83,6 +83,11 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     return client;
   }
 
+  /** What this member has sent and received since the transport was opened. */
+  public Traffic traffic() {
+    return client.traffic();
+  }
+
   RecordCache cache() {
     return cache;
   }

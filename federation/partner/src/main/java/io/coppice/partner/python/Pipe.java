@@ -43,7 +43,7 @@ public final class Pipe {
   static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
-  private static final int PROTOCOL = 3;
+  private static final int PROTOCOL = 4;
   private static final int CHUNK_VALUES = 1 << 14;
 
   /** A message from the script: a JSON header, and any binary arrays. */
@@ -52,7 +52,7 @@ public final class Pipe {
       return fields.path("type").asText();
     }
 
-    Optional<String> text(String name) {
+    public Optional<String> text(String name) {
       return Optional.ofNullable(fields.path(name).textValue());
     }
 
@@ -131,7 +131,7 @@ public final class Pipe {
   }
 
   /** Sends a message. Each array must wrap a whole {@code byte[]} or {@code float[]}. */
-  void send(ObjectNode fields, Buffer... arrays) {
+  public void send(ObjectNode fields, Buffer... arrays) {
     synchronized (out) {
       try {
         out.writeInt(1 + arrays.length);
@@ -182,12 +182,12 @@ public final class Pipe {
     }
   }
 
-  void sendWeights(String runId, float[] parameters) {
+  public void sendWeights(String runId, float[] parameters) {
     send(message("weights").put("run", runId), FloatBuffer.wrap(parameters));
   }
 
   /** Takes the place of {@link #sendWeights} if they are suspect. The script raises the text. */
-  void holdBack(String why) {
+  public void holdBack(String why) {
     send(message("suspect").put("text", PlainText.lines(why)));
   }
 
@@ -202,7 +202,7 @@ public final class Pipe {
   }
 
   /** Lets the script print a line, and log its diagnostic. */
-  void tell(String line, Diagnostic diagnostic) {
+  public void tell(String line, Diagnostic diagnostic) {
     ObjectNode fields = message("print").put("text", PlainText.lines(line) + "\n");
     fields.set(
         "diagnostic", diagnostic.toJson().put("message", PlainText.lines(diagnostic.text())));

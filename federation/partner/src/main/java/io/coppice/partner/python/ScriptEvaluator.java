@@ -26,13 +26,13 @@ import java.util.Set;
  * Implements Python's {@code coppice.evaluate}, with which a run's operator evaluates the run's
  * models in its own script.
  */
-final class ScriptEvaluator implements RunFollower.Listener {
+public final class ScriptEvaluator implements RunFollower.Listener {
   private final EventLog log;
   private final TrainingPlan run;
   private final ScriptTrainer script;
   private final Set<Integer> evaluated = new HashSet<>();
 
-  ScriptEvaluator(EventLog log, TrainingPlan run, ScriptTrainer script) {
+  public ScriptEvaluator(EventLog log, TrainingPlan run, ScriptTrainer script) {
     this.log = log;
     this.run = run;
     this.script = script;
@@ -53,7 +53,7 @@ final class ScriptEvaluator implements RunFollower.Listener {
   }
 
   /** Evaluates the run's models as their rounds close, and returns the final one. */
-  RunModel follow(PrintWriter out) {
+  public RunModel follow(PrintWriter out) {
     log.checkNotArchived(run);
     script.prepare(run.definition(), false);
     RunRecords records = new RunRecords(log.serdes(), run, new IgnoredLog());

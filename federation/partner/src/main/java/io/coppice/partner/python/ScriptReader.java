@@ -1,6 +1,7 @@
 package io.coppice.partner.python;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.util.RawValue;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
@@ -77,11 +78,7 @@ public final class ScriptReader {
         log.isPresent() ? new KafkaEvidence(log.get()) : BundleEvidence.open(directory)) {
       TrainingPlan run = find(source);
       switch (task.type()) {
-        case "open" ->
-            pipe.send(
-                Pipe.message("run")
-                    .putRawValue("definition", Pipe.json(run.definition()))
-                    .putPOJO("odds", odds(run)));
+        case "open" -> pipe.send(describe(run));
         case "events" ->
             pipe.send(Pipe.message("events").putPOJO("events", wantedEvents(source, run)));
         case "load" -> pipe.sendWeights(run.id(), load(source, run));
@@ -90,6 +87,13 @@ public final class ScriptReader {
         default -> throw UserError.badInput("There is no task '%s'.", task.type());
       }
     }
+  }
+
+  /** The message from which the script builds its {@code OpenedRun}. */
+  public static ObjectNode describe(TrainingPlan run) {
+    return Pipe.message("run")
+        .putRawValue("definition", Pipe.json(run.definition()))
+        .putPOJO("odds", odds(run));
   }
 
   /**

@@ -30,20 +30,35 @@ import java.util.OptionalDouble;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 
 /**
  * A {@link Trainer} that forwards each call to the user's Python script, where bridge.py handles
  * it.
  */
-final class ScriptTrainer implements Trainer, Tester {
+public final class ScriptTrainer implements Trainer, Tester {
   private final Pipe pipe;
   private final PrintWriter out;
   private final Supplier<byte[]> hashKey;
   private final Pipe.Message options;
+  private final UnaryOperator<ObjectNode> addressed;
   private final Map<String, TrainingPlan> runs = new ConcurrentHashMap<>();
 
   ScriptTrainer(Pipe pipe, PrintWriter out, Supplier<byte[]> hashKey, Pipe.Message options) {
+    this(pipe, out, hashKey, options, UnaryOperator.identity());
+  }
+
+  /**
+   * @param addressed adds fields to each call, so that a script can serve several trainers
+   */
+  public ScriptTrainer(
+      Pipe pipe,
+      PrintWriter out,
+      Supplier<byte[]> hashKey,
+      Pipe.Message options,
+      UnaryOperator<ObjectNode> addressed) {
+    this.addressed = addressed;
     this.pipe = pipe;
     this.out = out;
     this.hashKey = hashKey;
@@ -154,8 +169,8 @@ final class ScriptTrainer implements Trainer, Tester {
   public Optional<RoundEvaluated> test(
       String runId, int round, Mask mask, float[] parameters, String evaluator) {
     long start = System.nanoTime();
-    JsonNode reply =
-        call(about("test", runId), FloatBuffer.wrap(mask.appliedTo(parameters))).fields();
+    ObjectNode call = about("test", runId).put("round", round).put("density", mask.density());
+    JsonNode reply = call(call, FloatBuffer.wrap(mask.appliedTo(parameters))).fields();
     if (reply.has("text")) {
       out.println(title(runId, round) + ": " + reply.path("text").asText());
     }
@@ -214,7 +229,7 @@ final class ScriptTrainer implements Trainer, Tester {
   }
 
   private Pipe.Message call(ObjectNode fields, Buffer... arrays) {
-    Pipe.Message reply = pipe.call(fields, arrays);
+    Pipe.Message reply = pipe.call(addressed.apply(fields), arrays);
     if (reply.fields().has("changed")) {
       throw new ConcurrentModificationException("Your samples keep changing.");
     }

@@ -1,0 +1,203 @@
+"""Plays all partners of coppice.simulate in the script's own thread. Its counterpart is ScriptSimulation.java."""
+
+import contextlib
+import copy
+import gc
+import os
+import shlex
+import shutil
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Mapping, Sized
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+from torch.optim.lr_scheduler import LRScheduler
+from torch.optim.optimizer import Optimizer
+
+from coppice._pipe.bridge import Bridge, floats
+from coppice._pipe.child import Child, Message, Part
+from coppice._privacy.allowed import AllowedSamples, Cohort, is_hugging_face, picked
+from coppice._torch.network import Network
+from coppice._torch.trainer import check_samples
+from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Floats, Record, Trainer
+from coppice.reading import Reader, SimulatedRun, Traffic
+from coppice.refused import Refused, SuspectModel
+from coppice.table import Table
+
+MIN_PARTNERS = 3
+
+
+def divided(data: Any) -> dict[str, Any]:
+    """Each partner's data set, by the partner's name."""
+    parts = data if is_list_of_data_sets(data) else split(data)
+    if len(parts) < MIN_PARTNERS:
+        raise Refused(f"data= has {len(parts)} data sets; a private run needs at least {MIN_PARTNERS} partners.")
+    named = {f"partner-{number}": part for number, part in enumerate(parts, 1)}
+    for name, part in named.items():
+        check_data(part)
+        if len(part) < MIN_SAMPLES:
+            raise Refused(f"{name} would have only {len(part)} samples; {NEEDS_SAMPLES}.")
+    return named
+
+
+def is_list_of_data_sets(data: Any) -> bool:
+    """A list may also be one data set. Then it is too long for a coalition, or its entries are short."""
+    return isinstance(data, (list, tuple)) and len(data) < MIN_PARTNERS * MIN_SAMPLES and any(
+        isinstance(part, Sized) and not isinstance(part, (tuple, str)) and len(part) > 2 for part in data)
+
+
+def check_data(data: Any) -> None:
+    if isinstance(data, Table):
+        raise Refused("A simulation has no run with data.columns, so it cannot prepare a Table: give it tensors.")
+    check_samples(data)
+
+
+def split(data: Any) -> list[Any]:
+    """Equal random parts, which are the same in each call. They keep the data set's attributes."""
+    if isinstance(data, (Mapping, list, tuple)) and len(data) < MIN_PARTNERS * MIN_SAMPLES:
+        raise Refused(
+            f"data= is a {type(data).__name__} of {len(data)} entries. Give one data set with at least"
+            f" {MIN_PARTNERS * MIN_SAMPLES} samples, or a list with one for each partner, such as"
+            " TensorDataset(inputs, targets).")
+    check_data(data)
+    order = np.random.default_rng(0).permutation(len(data))
+    parts = [np.sort(part).tolist() for part in np.array_split(order, MIN_PARTNERS)]
+    print(f"Your {len(data)} samples are split at random among {MIN_PARTNERS} partners.", flush=True)
+    if is_hugging_face(data):
+        return [data.select(part) for part in parts]
+    if isinstance(data, (torch.Tensor, np.ndarray, list)):
+        return [picked(data, part) for part in parts]
+    return [AllowedSamples(Cohort(data, part, None)) for part in parts]
+
+
+def kept_by_script(model: torch.nn.Module) -> list[Any]:
+    """The optimisers and schedulers that the script has made for a model."""
+    weights = set(model.parameters())
+    found = [one for one in gc.get_objects() if issubclass(type(one), (Optimizer, LRScheduler))]
+    optimisers = [
+        one for one in found
+        if any(weights.intersection(group["params"]) for group in vars(one).get("param_groups", []))]
+    return optimisers + [
+        one for one in found if isinstance(one, LRScheduler) and getattr(one, "optimizer", 0) in optimisers]
+
+
+class Partner:
+    """Has its own copy of the model, and its own state of the script's optimisers and schedulers."""
+
+    def __init__(self, model: torch.nn.Module, kept: list[Any], trainer_of: Callable[..., Trainer]) -> None:
+        # Weight normalisation leaves derived tensors in a module, which deepcopy refuses.
+        memo: dict[int, Any] = {
+            id(value): value.detach() for module in model.modules() for value in vars(module).values()
+            if isinstance(value, torch.Tensor) and not value.is_leaf}
+        try:
+            own = copy.deepcopy(model, memo)
+        except (RuntimeError, TypeError) as e:
+            raise Refused(f"Each partner needs its own model, but copy.deepcopy(model) fails: {e}") from None
+        memo |= {id(one): one for one in kept}
+        self.states = [(one, copy.deepcopy(vars(one), memo)) for one in kept]
+        self.bridge = Bridge(trainer_of(own))
+
+    def answer(self, call: Record, arrays: list[Part]) -> Message:
+        with contextlib.ExitStack() as restore:
+            for one, state in self.states:
+                restore.callback(setattr, one, "__dict__", vars(one))
+                one.__dict__ = state
+            return self.bridge.answer(call, arrays)
+
+
+@contextlib.contextmanager
+def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
+    """A new directory that only this user can read. In the end, it has the evidence, or else the services' log."""
+    try:
+        if given is None:
+            Path("coppice-data").mkdir(exist_ok=True)
+            directory = Path(tempfile.mkdtemp(prefix=time.strftime("simulation-%Y%m%d-%H%M%S-"), dir="coppice-data"))
+        else:
+            (directory := Path(given)).mkdir(0o700, parents=True)
+    except OSError as e:
+        raise Refused(f"Cannot create {e.filename} ({e.strerror}): give a new path as directory=.") from None
+    directory = directory.resolve()
+    try:
+        yield directory
+    finally:
+        shutil.rmtree(directory / "work", ignore_errors=True)
+        (directory / "network.npz").unlink(missing_ok=True)
+        if not (directory / "evidence" / "manifest.json").exists():
+            shutil.rmtree(directory / "evidence", ignore_errors=True)
+        for path in directory.rglob("*"):
+            path.chmod(0o700 if path.is_dir() else 0o600)
+
+
+class Simulation:
+    """One call of coppice.simulate. The operator tests with the script's own model."""
+
+    def __init__(
+            self, model: torch.nn.Module, partners: dict[str, Partner], tester: Trainer | None, has_own_loop: bool,
+    ) -> None:
+        self.network = Network(model)
+        self.partners = partners
+        self.has_own_loop = has_own_loop
+        self.operator = tester and Bridge(tester)
+        self.rounds: dict[int, Record] = {}
+        self.run: Record = {}
+        self.weights: Floats | None = None
+
+    def play(self, directory: Path, settings: Mapping[str, Any], **options: float | None) -> SimulatedRun:
+        """The directory has the initial weights. After any failure, the model has them again."""
+        first = next(iter(self.partners.values())).bridge.trainer
+        before = self.network.vector()
+        evidence = directory / "evidence"
+        print(f"Starting a host and {len(self.partners)} partners on this machine.", flush=True)
+        try:
+            with Child(
+                    "simulate", directory=directory, partners=list(self.partners), tests=self.operator is not None,
+                    ownLoop=self.has_own_loop, buffers=list(first.buffers),
+                    settings={key: str(value) for key, value in settings.items()},
+                    **{name: str(value) for name, value in options.items() if value is not None}) as child:
+                Optimizer([torch.zeros(1)], {})  # the first one takes seconds to import its parts, as Java starts
+                for message in child.messages():
+                    self._take(child, evidence, *message)
+        except BaseException:
+            with contextlib.suppress(Refused):  # the failure may be that the script has changed the network
+                self.network.load(before)
+            raise
+        assert self.weights is not None
+        self.network.load(self.weights)
+        print(f"To audit it: coppice audit verify --bundle {shlex.quote(os.path.relpath(evidence))}", flush=True)
+        traffic = Traffic(self.run["sent"], self.run["received"])
+        self.rounds.setdefault(self.run["definition"]["rounds"] - 1, {}).update(traffic._asdict())
+        return SimulatedRun(Reader(evidence), self.run["definition"], self.run["odds"], self.rounds, traffic)
+
+    def _take(self, child: Child, evidence: Path, fields: Record, arrays: list[Part]) -> None:
+        match fields["type"]:
+            case "run":
+                self.run = fields
+            case "weights":
+                self.weights = floats(arrays[0])
+            case "suspect":
+                raise SuspectModel(f'{fields["text"]} To test them, call coppice.open("{evidence}").load(model).')
+            case _:
+                reply, arrays = self._answer(fields, arrays)
+                self._note(fields, reply)
+                child.send({"type": "reply", **reply}, *arrays)
+
+    def _answer(self, call: Record, arrays: list[Part]) -> Message:
+        """Nobody else waits for these partners, so an error ends the simulation at once."""
+        who = self.partners.get(call["to"], self.operator)
+        assert who
+        try:
+            return who.answer(call, arrays)
+        except Refused as e:
+            raise Refused(f"{call['to']}: {e}", e.reason) from None
+        except Exception:
+            print(f"Your code fails for {call['to']}.", flush=True)
+            raise
+
+    def _note(self, call: Record, reply: Record) -> None:
+        if call["type"] == "train" and call["to"] == next(iter(self.partners)):  # it has received the round before
+            self.rounds.setdefault(call["round"] - 1, {}).update(sent=call["sent"], received=call["received"])
+        elif call["type"] == "test":
+            self.rounds.setdefault(call["round"], {}).update(reply["named"], density=call["density"])

@@ -1,0 +1,68 @@
+"""How a simulation divides data, model and optimiser. tests/libraries has whole simulations."""
+
+import functools
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+import torch
+from test_own_loop import Numbers, loop
+from test_training import cross_entropy, network, samples
+
+import coppice
+from coppice._pipe.bridge import floats
+from coppice._simulation import Partner, divided, kept_by_script
+from coppice._torch.network import Network
+from coppice._torch.own_loop import LoopTrainer
+
+
+def test_one_data_set_is_split_and_keeps_its_attributes() -> None:
+    data = Numbers(151)
+    parts = divided(data).values()
+    assert sorted(target for part in parts for target in part.targets) == data.targets
+    assert [list(part) for part in parts] == [part.targets for part in parts] and list(map(len, parts)) == [51, 50, 50]
+
+
+def test_a_list_is_one_data_set_or_several() -> None:
+    assert list(map(len, divided(list(samples(150))).values())) == [50] * 3
+    assert list(map(len, divided([list(samples())] * 4).values())) == [60] * 4
+
+
+@pytest.mark.parametrize(("data", "sentence"), [
+    ([samples()] * 2, "at least 3 partners"), (samples(120), "partner-1 would have only 40 samples"),
+    ([samples().tensors] * 3, "such as TensorDataset"),
+    ([torch.utils.data.DataLoader(samples())] * 3, "instead of its DataLoader")])
+def test_unusable_data_are_refused_before_anything_starts(data: Any, sentence: str) -> None:
+    with pytest.raises(coppice.Refused, match=sentence):
+        coppice.simulate(model=network(), data=data, train=loop)
+
+
+def test_an_existing_directory_is_never_used(tmp_path: Path) -> None:
+    with pytest.raises(coppice.Refused, match="give a new path as directory="):
+        coppice.simulate(model=network(), data=samples(150), train=loop, directory=tmp_path)
+
+
+def test_each_partner_has_its_own_state_of_a_kept_optimiser_and_schedule() -> None:
+    def train(own: torch.nn.Module, data: Any) -> None:
+        optimiser.zero_grad()
+        cross_entropy(own(data[:][0]), data[:][1]).backward()
+        optimiser.step()
+        schedule.step()
+
+    def first_change(partner: Partner) -> float:
+        call = {"type": "train", "run": "a", "round": 1, "batches": [[0]], "learningRate": 1, "needsGradients": False}
+        return floats(partner.answer(call | {"classWeights": []}, [bytearray(start.tobytes()), b""])[1][0])[0]
+
+    start = Network(model := network()).vector()
+    optimiser = torch.optim.SGD(model.parameters(), 0.1, momentum=0.5)
+    schedule = torch.optim.lr_scheduler.ExponentialLR(optimiser, 0.5)
+    trainer_of = functools.partial(LoopTrainer, data=samples(), train=train, device=None, test=None)
+    one, other = (Partner(model, kept_by_script(model), trainer_of) for _ in range(2))
+    for bridge in (one.bridge, other.bridge):
+        bridge.forks["a"], bridge.definitions["a"] = bridge.trainer, {"evaluation": {"every": 1}}
+
+    changes = np.array([first_change(partner) for partner in (one, other, one)])
+
+    assert changes / changes[0] == pytest.approx([1, 1, 1.5 * 0.5], abs=0.01)
+    assert (Network(model).vector() == start).all() and not optimiser.state and schedule.get_last_lr() == [0.1]
