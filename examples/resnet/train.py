@@ -1,33 +1,36 @@
-"""Trains torchvision's ResNet-18 on CIFAR-10 in a coalition. The script 'run' starts it once for each role.
+"""Three private partners train and prune torchvision's ResNet-18 on CIFAR-10. Then the run is audited.
 
-train.py save                 the operator saves the initial weights
-train.py test --data DIR      the operator tests the models of the run
-train.py north --data DIR     a partner trains, with north.invitation; so do east and west
+Needs pip install './python[torch,pandas]' torchvision, and several GB of memory.
 """
 
 import argparse
 import gzip
 import math
+import subprocess
+import sys
 from pathlib import Path
 
 import numpy as np
 import torch
 from torch.nn.functional import cross_entropy
 from torch.utils.data import DataLoader, RandomSampler, TensorDataset
+from torchvision.datasets.utils import download_and_extract_archive
 from torchvision.models import resnet
 
 import coppice
 
-PARTNERS = ["north", "east", "west"]
-BATCH, LEARNING_RATE = 20, 0.01
+CIFAR = "https://www.cs.toronto.edu/~kriz/cifar-10-binary.tar.gz"
+CIFAR_MD5 = "c32a1d4ab5d03f1284b67883e8d87530"
+PARTNERS, BATCH, LEARNING_RATE = 3, 20, 0.01
 
-parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-parser.add_argument("role", choices=["save", "test", *PARTNERS])
-parser.add_argument("--data", type=Path, default=".", help="the directory of CIFAR-10's binary version")
-parser.add_argument("--rounds", type=int, default=12)
-parser.add_argument("--steps", type=int, default=600, help="of each partner, in all rounds together")
-parser.add_argument("--narrow", action="store_true")
-parser.add_argument("--proxy")
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--data", type=Path, help="CIFAR-10's binary version; by default, its 170 MB are downloaded")
+parser.add_argument("--rounds", type=int, default=12, help="default: 12")
+parser.add_argument("--steps", type=int, default=600, help="of each partner in all rounds; default: 600")
+parser.add_argument("--density", type=float, default=0.05, help="the share of weights that is left; default: 0.05")
+parser.add_argument("--pruning", default="prunefl", choices=["prunefl", "magnitude", "none"])
+parser.add_argument("--narrow", action="store_true", help="train a network with a quarter of the channels")
+parser.add_argument("--dir", type=Path, help="a new directory for the results; by default, one in coppice-data")
 options = parser.parse_args()
 
 
@@ -48,6 +51,11 @@ def train(model, data, round):
     return total / steps
 
 
+def test(model):
+    right = sum((model(images).argmax(1) == labels).sum() for images, labels in DataLoader(held_out, 250))
+    return {"accuracy": right / len(held_out)}
+
+
 class NarrowResNet(resnet.ResNet):
     """The simplest rival of pruning: ResNet-18 with a quarter of the channels in its blocks."""
 
@@ -59,19 +67,28 @@ class NarrowResNet(resnet.ResNet):
         return super()._make_layer(block, planes // 4, blocks, **more)
 
 
+def download():
+    try:
+        download_and_extract_archive(CIFAR, "coppice-data", md5=CIFAR_MD5)
+    except (OSError, RuntimeError) as error:
+        sys.exit(f"Cannot download {CIFAR} ({error}). Unpack it yourself, and pass its directory as --data.")
+    return Path("coppice-data/cifar-10-batches-bin")
+
+
 def read(pattern):
     """Each row has a label, and then the pixels."""
-    files = sorted(options.data.glob(pattern))
+    if not (files := sorted(cifar.glob(pattern))):
+        sys.exit(f"--data is {cifar}; it must hold CIFAR-10's data_batch_1.bin and test_batch.bin.")
     content = b"".join(gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes() for file in files)
     return np.frombuffer(content, np.uint8).reshape(-1, 1 + 3 * 32 * 32)
 
 
-def share(rows, partner):
+def shares(rows):
     """Real partners have different data, so each class is divided unevenly (Dirichlet 0.5)."""
     random = np.random.default_rng(0)
-    bounds = random.dirichlet([0.5] * len(PARTNERS), 10).cumsum(1)
+    bounds = random.dirichlet([0.5] * PARTNERS, 10).cumsum(1)
     owners = (random.random((len(rows), 1)) > bounds[rows[:, 0]]).sum(1)
-    return rows[owners == PARTNERS.index(partner)]
+    return [rows[owners == partner] for partner in range(PARTNERS)]
 
 
 def data_set(rows):
@@ -79,15 +96,17 @@ def data_set(rows):
     return TensorDataset((images / 255 - 0.47) / 0.25, torch.tensor(rows[:, 0]).long())
 
 
-if options.role == "save":
-    torch.manual_seed(0)  # not for partners, because nobody should be able to predict their batches
+cifar = options.data or download()
+data, held_out = [data_set(rows) for rows in shares(read("data_batch_*.bin*"))], data_set(read("test_batch.bin*"))
+torch.manual_seed(0)  # real partners must not do this, because nobody should be able to predict their batches
 model = NarrowResNet() if options.narrow else resnet.resnet18(num_classes=10)
 
-if options.role == "save":
-    coppice.save(model, "network.npz")
-elif options.role == "test":
-    coppice.evaluate("coalition", model=model, data=data_set(read("test_batch.bin*")), loss=cross_entropy)
-else:
-    own = data_set(share(read("data_batch_*.bin*"), options.role))
-    coppice.join(f"{options.role}.invitation", model=model, data=own, train=train, proxy=options.proxy)
-    coppice.save(model, f"{options.role}.npz")
+run = coppice.simulate(
+    model=model, data=data, train=train, test=test, rounds=options.rounds, directory=options.dir,
+    density=None if options.pruning == "none" else options.density, settings={"pruning.policy": options.pruning})
+
+trained = run.directory.with_name("trained.npz")
+coppice.save(model, trained)
+run.figures.to_csv(run.directory.with_name("figures.csv"))
+print(f"The trained model, {trained}, has {trained.stat().st_size / 1e6:.1f} MB.", flush=True)
+sys.exit(subprocess.call([sys.executable, "-m", "coppice", "audit", "verify", "--bundle", run.directory, "--model", trained]))

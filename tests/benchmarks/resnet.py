@@ -1,5 +1,5 @@
-"""Runs examples/resnet in five ways, and plots accuracy against a partner's bytes. Needs Linux,
-torchvision and matplotlib.
+"""Runs examples/resnet in five ways, and plots accuracy against a partner's bytes. Needs pandas, torchvision and
+matplotlib.
 
     python tests/benchmarks/resnet.py RESULTS CIFAR-10
 
@@ -7,15 +7,18 @@ RESULTS gets the plot, and keeps finished runs, so the same command resumes. The
 hour on two cores.
 """
 
+import os
 import pathlib
-import re
+import subprocess
 import sys
+import tempfile
+import time
 from functools import partial
 
 import matplotlib.pyplot as plt
+import pandas as pd
 
-from harness import EVALUATED, HOME, PARTNERS, Trial, cached
-from meters import Proxy, free_port
+from harness import HOME, cached
 
 RUNS = {
     "a quarter of the channels": "--pruning none --narrow",
@@ -26,39 +29,20 @@ RUNS = {
 }
 
 
-def measure(trial, data, options):
-    """Counts a partner's bytes in both directions, with TLS, from its first contact with the host."""
-    link = trial.enter_context(Proxy(free_port()))
-    network = ["--port", link.server_port, "--proxy", f"http://{link.address}"]
-    command = [sys.executable, "-u", HOME / "examples/resnet/run", "--dir", "out", "--data", data, *network]
-    example = trial.start(*command, *options.split(), PYTHONPATH=HOME / "python")
-    example.wait_for("coppice run watch")
-    megabytes = {}  # by round
-
-    def traffic():
-        return (sum(link.up) + sum(link.down)) / len(PARTNERS) / 1e6
-
-    def has_ended():
-        # When the first partner has trained a round, all have downloaded the round before.
-        for name in PARTNERS:
-            for number in re.findall(r"round (\d+) \(", (trial.directory / f"out/{name}.log").read_text()):
-                if int(number) - 1 not in megabytes:
-                    megabytes[int(number) - 1] = traffic()
-        return example.printed("resnet is verified")
-
-    example.wait_until(has_ended, "was not verified")
-    example.finish()
-    return {
-        "curve": [(megabytes.get(int(it[1]), traffic()), float(it[2])) for _, it in example.printed(EVALUATED)],
-        "file, MB": (trial.directory / "out/north.npz").stat().st_size / 1e6,
-        "minutes": example.lines[-1][0] / 60,
-        "output": [line for _, line in example.lines],
-    }
-
-
-def measure_in_new_trial(data, options):
-    with Trial() as trial:
-        return measure(trial, data, options)
+def measure(data, options):
+    """Counts a partner's bytes in both directions, from its first contact with the host."""
+    with tempfile.TemporaryDirectory() as scratch:
+        out, start = pathlib.Path(scratch, "out"), time.monotonic()
+        command = [sys.executable, HOME / "examples/resnet/train.py", "--dir", out, "--data", data, *options.split()]
+        subprocess.run(command, check=True, env=os.environ | {"PYTHONPATH": str(HOME / "python")})
+        figures = pd.read_csv(out / "figures.csv")
+        return {
+            "curve": list(zip((figures.sent + figures.received) / 1e6, figures.accuracy, strict=True)),
+            "sent, MB": figures.sent.iloc[-1] / 1e6,
+            "received, MB": figures.received.iloc[-1] / 1e6,
+            "file, MB": (out / "trained.npz").stat().st_size / 1e6,
+            "minutes": (time.monotonic() - start) / 60,
+        }
 
 
 def main(results, data):
@@ -67,11 +51,11 @@ def main(results, data):
     plt.rcParams["svg.fonttype"] = "none"
     figure, axis = plt.subplots(figsize=(7, 4), layout="constrained")
     for name, options in RUNS.items():
-        run = cached(results / f"{name}.json", partial(measure_in_new_trial, pathlib.Path(data).resolve(), options))
+        run = cached(results / f"{name}.json", partial(measure, pathlib.Path(data).resolve(), options))
         megabytes, accuracies = zip(*run["curve"], strict=True)
         axis.plot(megabytes, accuracies, marker="o", markersize=4, label=name)
-        print(f"{name}: {accuracies[-1]:.3f} for {megabytes[-1]:.0f} MB, a file of {run['file, MB']:.1f} MB",
-              flush=True)
+        print(f"{name}: {accuracies[-1]:.3f} for {run['sent, MB']:.0f} MB up and {run['received, MB']:.0f} MB down,"
+              f" a file of {run['file, MB']:.1f} MB", flush=True)
     axis.set(xlabel="MB that one partner has sent and received", ylabel="test accuracy", xlim=(0, None))
     axis.grid(color="0.92")
     axis.legend(loc="lower right", frameon=False)
