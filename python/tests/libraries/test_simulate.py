@@ -1,0 +1,84 @@
+"""Whole simulations, with the clone's build of Coppice."""
+
+import os
+import re
+import runpy
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+import torch
+from test_own_loop import loop
+from test_training import cross_entropy, network, samples
+
+import coppice
+from coppice._torch.network import Network
+
+
+@pytest.fixture(autouse=True)
+def leaves_no_process_and_no_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    monkeypatch.chdir(tmp_path)
+    yield
+    assert subprocess.run(["pgrep", "-P", str(os.getpid()), "-f", "[-]-simulate"]).returncode == 1
+    assert not list(tmp_path.rglob("work"))
+
+
+def test_the_first_script_of_the_guide(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for variable in ("COPPICE_BOOTSTRAP", "COPPICE_REGISTRY", "HTTPS_PROXY"):  # of somebody's real coalition
+        monkeypatch.setenv(variable, "localhost:1")
+    monkeypatch.setenv("NO_PROXY", "")
+    monkeypatch.setenv("no_proxy", "")
+    script: dict[str, Any] = {}
+    exec(re.findall(r"```python\n(.*?)```", (root / "docs/pytorch.md").read_text(), re.DOTALL)[0], script)
+
+    run, model = script["run"], script["model"]
+    weights = torch.cat([value.flatten() for value in model.parameters() if value.dim() > 1])
+    assert (weights != 0).float().mean() == pytest.approx(0.3, abs=0.01)
+    figures = run.figures
+    assert figures.index.tolist() == list(range(-1, 8)) and figures.sent.is_monotonic_increasing
+    assert figures.accuracy[-1] < 0.7 < 0.9 < figures.accuracy[7] == script["test"](model)["accuracy"]
+    assert figures.sent[7] == run.traffic.sent > 8 * len(weights) and len(run.rounds) == 8
+    assert not any(path.stat().st_mode & 0o077 for path in Path("coppice-data").rglob("*"))
+    coppice.save(model, "trained.npz")
+    command = Path(sys.executable).parents[2] / "bin/coppice"  # pip has installed it with the package
+    subprocess.run([command, "audit", "verify", "--bundle", run.directory, "--model", "trained.npz"], check=True)
+
+
+def test_coppice_can_train_too() -> None:
+    data = [samples(count) for count in (60, 70, 80, 90)]
+    run = coppice.simulate(model=network(), data=data, loss=cross_entropy, test=samples(), rounds=4)
+    assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
+
+
+def interrupt() -> None:
+    signal.raise_signal(signal.SIGINT)
+    time.sleep(10)
+
+
+@pytest.mark.parametrize(("fail", "error"), [(lambda: 1 / 0, ZeroDivisionError), (interrupt, KeyboardInterrupt)])
+def test_a_failure_reaches_the_script_and_leaves_the_model(fail: Any, error: type[BaseException]) -> None:
+    def failing(model: torch.nn.Module, data: Any, round: int) -> None:
+        fail() if round == 2 else loop(model, data)
+
+    before = Network(model := network()).vector()
+    with pytest.raises(error) as raised:
+        coppice.simulate(model=model, data=samples(180), train=failing, test=lambda _: {"one": 1}, rounds=4)
+    assert "failing" in [entry.name for entry in raised.traceback]
+    assert (Network(model).vector() == before).all()
+
+
+def test_the_example_fine_tunes_a_pretrained_model(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    import peft
+    import transformers
+
+    monkeypatch.setattr("sys.argv", ["texts_lora.py"])
+    example = runpy.run_path(str(root / "python/examples/texts_lora.py"))
+    base = transformers.AutoModelForSequenceClassification.from_pretrained(example["NAME"], num_labels=4)
+    saved = peft.PeftModel.from_pretrained(base, "coppice-data/texts-adapters")
+    labels = list(example["texts"]["test"]["label"])
+    assert example["test"](saved)["accuracy"] > max(map(labels.count, labels)) / len(labels) + 0.3
