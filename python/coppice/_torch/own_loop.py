@@ -198,9 +198,9 @@ class Continuity:
         if is_old or has_jumped:
             raise Refused(
                 f"In round {self.work.round}, your train function has replaced the model's weights, so no update was"
-                " sent. Do not reset them, or load your checkpoint of an earlier round: that undoes what the partners"
-                " have learned together. To keep the optimiser's state, create the optimiser once, outside the"
-                " function.", "SCRIPT")
+                " sent. Do not reset them, and do not load your checkpoint of an earlier round. That undoes what the"
+                " partners have learned together. To keep the optimiser's state, create the optimiser once, outside"
+                " the function.", "SCRIPT")
         for values in seen | loaded:
             self.earlier.setdefault(values, self.work.round)
 
