@@ -3,6 +3,7 @@
 import contextlib
 import copy
 import gc
+import io
 import os
 import shlex
 import shutil
@@ -98,7 +99,8 @@ class Partner:
             raise Refused(f"Each partner needs its own model, but copy.deepcopy(model) fails: {e}") from None
         memo |= {id(one): one for one in kept}
         self.states = [(one, copy.deepcopy(vars(one), memo)) for one in kept]
-        self.bridge = Bridge(trainer_of(own))
+        with contextlib.redirect_stdout(io.StringIO()):  # the original model has had the same warnings
+            self.bridge = Bridge(trainer_of(own))
 
     def answer(self, call: Record, arrays: list[Part]) -> Message:
         with contextlib.ExitStack() as restore:
@@ -110,7 +112,7 @@ class Partner:
 
 @contextlib.contextmanager
 def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
-    """A new directory that only this user can read. In the end, it has the evidence, or else the services' log."""
+    """A new directory that only this user can read. In the end, it has only the evidence and the services' log."""
     try:
         if given is None:
             Path("coppice-data").mkdir(exist_ok=True)
@@ -122,11 +124,13 @@ def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
     directory = directory.resolve()
     try:
         yield directory
+    except BaseException as e:
+        if str(directory) not in str(e):  # otherwise the error sends the user there
+            shutil.rmtree(directory, ignore_errors=True)
+        raise
     finally:
         shutil.rmtree(directory / "work", ignore_errors=True)
         (directory / "network.npz").unlink(missing_ok=True)
-        if not (directory / "evidence" / "manifest.json").exists():
-            shutil.rmtree(directory / "evidence", ignore_errors=True)
         for path in directory.rglob("*"):
             path.chmod(0o700 if path.is_dir() else 0o600)
 

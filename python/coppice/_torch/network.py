@@ -109,7 +109,7 @@ class Network:
             f"{path}.{name}".lstrip(".") for path, module in self.model.named_modules()
             for name, value in vars(module).items()
             if isinstance(value, torch.Tensor) and value.numel() > 1 and value.grad_fn is None
-            and not hasattr(module, f"{name}_orig") and value.to_dense().any()]
+            and not hasattr(module, f"{name}_orig") and not hasattr(module, f"{name}_v") and value.to_dense().any()]
 
     def local_buffers(self) -> Tensors:
         """The persistent buffers that do not travel, such as counters."""

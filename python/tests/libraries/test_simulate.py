@@ -69,7 +69,7 @@ def test_a_failure_reaches_the_script_and_leaves_the_model(fail: Any, error: typ
     with pytest.raises(error) as raised:
         coppice.simulate(model=model, data=samples(180), train=failing, test=lambda _: {"one": 1}, rounds=4)
     assert "failing" in [entry.name for entry in raised.traceback]
-    assert (Network(model).vector() == before).all()
+    assert (Network(model).vector() == before).all() and not list(Path("coppice-data").iterdir())
 
 
 def test_the_example_fine_tunes_a_pretrained_model(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -188,6 +188,8 @@ public final class ScriptSimulation {
       weights = nodes.get(name).awaitParameters(RUN);
     } catch (SuspectModelException e) {
       suspicion = Optional.of(name + ": " + e.getMessage());
+    } catch (UserError e) {
+      throw UserError.failed(e, "%s: %s", name, e.getMessage());
     }
     return name;
   }
