@@ -141,8 +141,8 @@ def simulate(
         test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
             instead. It runs before the first round, and after each.
         rounds: How often the partners train and average. By default, as many as 'coppice run start' would choose.
-        density: The share of the trainable weights that pruning leaves, such as 0.3. It needs at least six rounds. By
-            default, nothing is pruned.
+        density: The share of the trainable weights that pruning leaves, such as 0.3. Biases and embeddings stay whole.
+            It needs at least six rounds. By default, nothing is pruned.
         settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "prunefl"}.
         directory: A new directory for the log, which can reveal your data. By default, one in coppice-data.
 
@@ -152,7 +152,7 @@ def simulate(
     Raises:
         Refused: If the arguments are unusable, or a real partner could not take part. Errors of your own functions
             reach you unchanged.
-        SuspectModel: A kind of Refused, if one partner's updates were far longer than another's.
+        SuspectModel: A kind of Refused, if one partner's updates had a far larger norm than another's.
     """
     from coppice._simulation import Partner, Simulation, divided, kept_by_script, private_directory
 

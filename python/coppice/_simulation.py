@@ -35,7 +35,9 @@ def divided(data: Any) -> dict[str, Any]:
     """Each partner's data set, by the partner's name."""
     parts = data if is_list_of_data_sets(data) else split(data)
     if len(parts) < MIN_PARTNERS:
-        raise Refused(f"data= has {len(parts)} data sets; a private run needs at least {MIN_PARTNERS} partners.")
+        raise Refused(
+            f"data= has {len(parts)} data sets; a private run needs at least {MIN_PARTNERS} partners. If these are"
+            " inputs and targets, give TensorDataset(inputs, targets).")
     named = {f"partner-{number}": part for number, part in enumerate(parts, 1)}
     for name, part in named.items():
         check_data(part)
@@ -45,7 +47,7 @@ def divided(data: Any) -> dict[str, Any]:
 
 
 def is_list_of_data_sets(data: Any) -> bool:
-    """A list may also be one data set. Then it is too long for a coalition, or its entries are short."""
+    """Tells a list of data sets from a list of samples, which is long, or has only pairs or single values."""
     return isinstance(data, (list, tuple)) and len(data) < MIN_PARTNERS * MIN_SAMPLES and any(
         isinstance(part, Sized) and not isinstance(part, (tuple, str)) and len(part) > 2 for part in data)
 
@@ -125,7 +127,7 @@ def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
     try:
         yield directory
     except BaseException as e:
-        if str(directory) not in str(e):  # otherwise the error sends the user there
+        if str(directory) not in str(e):  # an error that names the directory needs its files
             shutil.rmtree(directory, ignore_errors=True)
         raise
     finally:
@@ -161,7 +163,8 @@ class Simulation:
                     ownLoop=self.has_own_loop, buffers=list(first.buffers),
                     settings={key: str(value) for key, value in settings.items()},
                     **{name: str(value) for name, value in options.items() if value is not None}) as child:
-                Optimizer([torch.zeros(1)], {})  # the first one takes seconds to import its parts, as Java starts
+                # PyTorch's first optimiser imports modules for seconds, so create one while Java starts.
+                Optimizer([torch.zeros(1)], {})
                 for message in child.messages():
                     self._take(child, evidence, *message)
         except BaseException:
@@ -201,7 +204,8 @@ class Simulation:
             raise
 
     def _note(self, call: Record, reply: Record) -> None:
-        if call["type"] == "train" and call["to"] == next(iter(self.partners)):  # it has received the round before
+        """When a partner begins a round, its traffic includes all of the round before."""
+        if call["type"] == "train" and call["to"] == next(iter(self.partners)):
             self.rounds.setdefault(call["round"] - 1, {}).update(sent=call["sent"], received=call["received"])
         elif call["type"] == "test":
             self.rounds.setdefault(call["round"], {}).update(reply["named"], density=call["density"])

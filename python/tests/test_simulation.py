@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 import pytest
 import torch
-from test_own_loop import Numbers, loop
+from test_own_loop import Numbers, loop, private
 from test_training import cross_entropy, network, samples
 
 import coppice
@@ -24,13 +24,22 @@ def test_one_data_set_is_split_and_keeps_its_attributes() -> None:
     assert [list(part) for part in parts] == [part.targets for part in parts] and list(map(len, parts)) == [51, 50, 50]
 
 
+def test_a_share_is_guarded_like_a_whole_data_set() -> None:
+    share = divided(Numbers(180))["partner-2"]
+    cohort = private(loop, share, range(5, 60)).allowed()
+    with cohort.watched():
+        assert [cohort.view()[0], *cohort.view().labels()] == [share[5], *share.targets[5:]]
+    assert cohort.view().labels.__self__._coppice is cohort  # so what a method reads is noted
+
+
 def test_a_list_is_one_data_set_or_several() -> None:
     assert list(map(len, divided(list(samples(150))).values())) == [50] * 3
     assert list(map(len, divided([list(samples())] * 4).values())) == [60] * 4
 
 
 @pytest.mark.parametrize(("data", "sentence"), [
-    ([samples()] * 2, "at least 3 partners"), (samples(120), "partner-1 would have only 40 samples"),
+    (samples().tensors, r"at least 3 partners. .*TensorDataset"),
+    (samples(120), "partner-1 would have only 40 samples"),
     ([samples().tensors] * 3, "such as TensorDataset"),
     ([torch.utils.data.DataLoader(samples())] * 3, "instead of its DataLoader")])
 def test_unusable_data_are_refused_before_anything_starts(data: Any, sentence: str) -> None:

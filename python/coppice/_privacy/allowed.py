@@ -12,6 +12,7 @@ from types import MethodType
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 import torch
 from torch.utils.data import ConcatDataset, Dataset, Subset
 
@@ -27,7 +28,12 @@ class Cohort:
 
     def __init__(self, data: Any, indices: Sequence[int], hashed: HashedSamples | None) -> None:
         """The indices must be ascending. Without hashes, changes of the samples are not noticed."""
-        self.data, self.indices, self.hashed = data, np.array(indices), hashed
+        self.places = np.array(indices)  # among the hashes
+        if isinstance(data, AllowedSamples):  # a simulated partner's share of a data set
+            data, indices = data._coppice.data, data._coppice.indices[self.places].tolist()
+        self.data: Any = data
+        self.indices: npt.NDArray[np.int64] = np.array(indices)
+        self.hashed = hashed
         self.identity = id(data), len(data), self.indices.tobytes(), hashed.known if hashed else None
         self.marks = torch.zeros(len(indices), dtype=torch.uint8)
         self.marks.share_memory_()  # type: ignore[no-untyped-call]  # a loader's workers set them, too
@@ -45,12 +51,12 @@ class Cohort:
         return AllowedSamples(self) if self.selected is None else self.selected
 
     def sample(self, position: int) -> Any:
-        index = int(self.indices[position])
+        index, place = int(self.indices[position]), int(self.places[position])
         self.marks[position] |= READ
         sample, raw = (self.data[index], None) if self.edited is None else self.edited_sample(index)
-        if not self.hashed or self.hashed.is_known(index, sample if raw is None else raw):
+        if not self.hashed or self.hashed.is_known(place, sample if raw is None else raw):
             return sample
-        if self.edited is None or not self.hashed.is_known(index, self.data[index]):
+        if self.edited is None or not self.hashed.is_known(place, self.data[index]):
             self.marks[position] |= CHANGED
             raise ChangedError
         return sample

@@ -21,7 +21,8 @@ from coppice._trainer import MIN_SAMPLES, NO_VALUES, Floats, Trained, Work
 from coppice.refused import Refused
 from coppice.table import Table
 
-MAX_JUMP = 0.1  # of the weights before a round's training begins, relative to the round's update
+# The largest allowed change of the weights before a round's first step, as a share of the update's norm.
+MAX_JUMP = 0.1
 
 
 class LoopTrainer(TorchTrainer):
@@ -167,7 +168,7 @@ class Continuity:
             self.moments.append(self._sample())
 
     def _jump(self) -> float:
-        """How far the weights have moved, apart from constraints. It is 0 unless most of them have."""
+        """How far the weights have moved, apart from constraints. Returns 0 unless most of them have changed."""
         now, loaded = self.network.vector(), self.work.parameters
         if self.network.of_parameters(now != loaded).mean() <= self.network.of_parameters(self.work.mask).mean() / 2:
             return 0

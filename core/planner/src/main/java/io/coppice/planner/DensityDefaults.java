@@ -168,7 +168,7 @@ final class DensityDefaults {
   /** Says that frozen tensors stay whole; empty if the run has none, or prunes nothing. */
   static Optional<Diagnostic> aboutFrozenTensors(TrainingRun definition) {
     TrainingPlan run = TrainingPlan.of(definition, 0);
-    // Names with a shape belong to caches, which nobody expects to be pruned.
+    // Non-persistent buffers, whose names end with their shape, are no weights.
     boolean hasFrozen =
         definition.getModel() != null
             && definition.getModel().getFrozen().stream()

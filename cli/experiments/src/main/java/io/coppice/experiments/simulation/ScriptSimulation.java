@@ -234,7 +234,8 @@ public final class ScriptSimulation {
     PruningSavings.summary(RunView.of(log, run)).ifPresent(out::println);
     Traffic traffic = nodes.get(names.getFirst()).traffic();
     out.printf(
-        "The run is finished and verified. One partner has sent %s, and received %s. The log has %s.%n",
+        "The run is finished%s. One partner has sent %s, and received %s. The log has %s.%n",
+        suspicion.isEmpty() ? " and verified" : "",
         Figures.bytes(traffic.sent()),
         Figures.bytes(traffic.received()),
         Figures.bytes(bundle.bytes()));
