@@ -1,4 +1,4 @@
-"""Three private partners train and prune torchvision's ResNet-18 on CIFAR-10. Then the run is audited.
+"""Three simulated partners train and prune torchvision's ResNet-18 on CIFAR-10. Then the run is audited.
 
 Needs pip install './python[torch,pandas]' torchvision, and several GB of memory.
 """
@@ -26,7 +26,7 @@ PARTNERS, BATCH, LEARNING_RATE = 3, 20, 0.01
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--data", type=Path, help="CIFAR-10's binary version; by default, its 170 MB are downloaded")
 parser.add_argument("--rounds", type=int, default=12, help="default: 12")
-parser.add_argument("--steps", type=int, default=600, help="of each partner in all rounds; default: 600")
+parser.add_argument("--steps", type=int, default=600, help="optimiser steps per partner, over all rounds; default: 600")
 parser.add_argument("--density", type=float, default=0.05, help="the share of weights that is left; default: 0.05")
 parser.add_argument("--pruning", default="prunefl", choices=["prunefl", "magnitude", "none"])
 parser.add_argument("--narrow", action="store_true", help="train a network with a quarter of the channels")

@@ -1,6 +1,7 @@
 """Three partners fine-tune a pretrained language model to classify texts, with Transformers' Trainer and PEFT.
 
-Only the LoRA adapters and the new head are sent. For a real coalition, call coppice.join instead of coppice.simulate.
+Only the LoRA adapters and the new head are sent. For a real coalition, call coppice.join with your invitation, as in
+docs/pytorch.md. All partners must then use the same list of labels.
 
 pip install transformers peft datasets accelerate
 python texts_lora.py                 learns which of four of Python's packages a docstring comes from
