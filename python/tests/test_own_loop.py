@@ -163,6 +163,13 @@ def test_a_loop_may_constrain_weights_and_return_to_its_best_epoch(constrain: Ca
     assert federate(private(train), rounds=5).any()
 
 
+def test_a_loop_may_repeat_its_steps_after_a_dropped_sum() -> None:
+    trainer = private(loop)
+    start = trainer.network.vector()
+    first, second = (one_round(trainer, round=number, parameters=start).delta for number in (1, 2))
+    assert np.array_equal(first, second)
+
+
 def test_noise_that_is_removed_before_the_step_is_no_checkpoint() -> None:
     def train(model: torch.nn.Module, data: Any) -> None:
         clean = copy.deepcopy(model.state_dict())

@@ -193,7 +193,9 @@ class Continuity:
              if len(np.unique(abs(part))) > 3}
             for moment in (*self.moments, self._sample()))
         seen = set().union(*later) - loaded
-        is_old = any(self.earlier.get(values, self.work.round) < self.work.round for values in seen)
+        # After a dropped sum, the round starts from the same weights again, so a seeded loop repeats its steps.
+        since = max((self.earlier.get(values, self.work.round) for values in loaded), default=self.work.round)
+        is_old = any(self.earlier.get(values, since) < since for values in seen)
         # In round 0, constraints such as clamping may move the initial weights far.
         has_jumped = self.work.round > 0 and min(self.jumps.values(), default=0) > MAX_JUMP * np.linalg.norm(change)
         if is_old or has_jumped:
