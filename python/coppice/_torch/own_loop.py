@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 import torch
 from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook, register_optimizer_step_pre_hook
 from torch.utils.data import Dataset
@@ -41,7 +42,7 @@ class LoopTrainer(TorchTrainer):
         self.cohort: Sequence[int] | None = None  # None in an open run, which uses all samples
         self.cohorts: list[Cohort] = []  # all runs share them, because a function may keep its loader
         self.last_read: list[int] = []
-        self.earlier: dict[int, int] = {}  # for Continuity
+        self.earlier: dict[int, npt.NDArray[np.int64]] = {}  # for Continuity
 
     def fork(self) -> "LoopTrainer":
         forked = super().fork()
@@ -138,8 +139,8 @@ class Continuity:
     A loop may still clamp, decay or normalise weights, and return to the best step of the same round.
     """
 
-    def __init__(self, network: Network, work: Work, earlier: dict[int, int]) -> None:
-        """earlier has the hashes of all values that this partner's tensors have had, each with its first round."""
+    def __init__(self, network: Network, work: Work, earlier: dict[int, npt.NDArray[np.int64]]) -> None:
+        """earlier has, by round, the hashes of all values that this partner's tensors have had. Each step adds some."""
         self.network, self.work, self.earlier = network, work, earlier
         names = list(network.parameters())
         self.watched = list(dict.fromkeys(names[::1 + len(names) // 8] + names[-2:]))
@@ -157,10 +158,16 @@ class Continuity:
                     hooks.enter_context(value.register_hook(hook))  # type: ignore[no-untyped-call]
             yield
 
-    def _sample(self) -> torch.Tensor:
+    def _parts(self) -> list[torch.Tensor]:
         """Some values of each watched tensor. They stay on the device, so that no step waits for a GPU."""
         flat = [self.network.tensors[name].detach().flatten() for name in self.watched]
-        return torch.cat([values[::1 + len(values) // 64].to(flat[0].device) for values in flat])
+        return [values[::1 + len(values) // 64].to(flat[0].device) for values in flat]
+
+    def _sample(self) -> torch.Tensor:
+        return torch.cat(self._parts())
+
+    def _first_round(self, values: int) -> int:
+        return min((number for number, hashes in self.earlier.items() if values in hashes), default=self.work.round)
 
     def _at_first(self, event: str, *_: Any) -> None:
         if event not in self.jumps:
@@ -185,17 +192,16 @@ class Continuity:
 
     def check(self, change: Floats) -> None:
         """Ends the round. Raises Refused if the loop has trained, or returns, other weights than the round's."""
-        sizes = [len(range(0, size, 1 + size // 64)) for size in (
-            self.network.tensors[name].numel() for name in self.watched)]
+        sizes = [len(part) for part in self._parts()]
         # Clamped or pruned tensors may have so few different values that they repeat by chance.
         loaded, *later = (
             {hash(part.tobytes()) for part in np.split(moment.float().cpu().numpy(), np.cumsum(sizes)[:-1])
              if len(np.unique(abs(part))) > 3}
             for moment in (*self.moments, self._sample()))
-        seen = set().union(*later) - loaded
+        seen = np.fromiter(set().union(*later) - loaded, np.int64)
         # After a dropped sum, the round starts from the same weights again, so a seeded loop repeats its steps.
-        since = max((self.earlier.get(values, self.work.round) for values in loaded), default=self.work.round)
-        is_old = any(self.earlier.get(values, since) < since for values in seen)
+        since = max(map(self._first_round, loaded), default=self.work.round)
+        is_old = any(np.isin(seen, hashes).any() for number, hashes in self.earlier.items() if number < since)
         # In round 0, constraints such as clamping may move the initial weights far.
         has_jumped = self.work.round > 0 and min(self.jumps.values(), default=0) > MAX_JUMP * np.linalg.norm(change)
         if is_old or has_jumped:
@@ -204,8 +210,7 @@ class Continuity:
                 " sent. Do not reset them, and do not load your checkpoint of an earlier round. That undoes what the"
                 " partners have learned together. To keep the optimiser's state, create the optimiser once, outside"
                 " the function.", "SCRIPT")
-        for values in seen | loaded:
-            self.earlier.setdefault(values, self.work.round)
+        self.earlier[self.work.round] = np.fromiter({*self.earlier.get(self.work.round, ()), *seen, *loaded}, np.int64)
 
 
 def unexplained(before: torch.Tensor, after: torch.Tensor) -> float:
