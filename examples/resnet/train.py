@@ -109,4 +109,5 @@ trained = run.directory.with_name("trained.npz")
 coppice.save(model, trained)
 run.figures.to_csv(run.directory.with_name("figures.csv"))
 print(f"The trained model, {trained}, has {trained.stat().st_size / 1e6:.1f} MB.", flush=True)
-sys.exit(subprocess.call([sys.executable, "-m", "coppice", "audit", "verify", "--bundle", run.directory, "--model", trained]))
+audit = ["coppice", "audit", "verify", "--bundle", run.directory, "--model", trained]
+sys.exit(subprocess.call([sys.executable, "-m", *audit]))
