@@ -29,6 +29,7 @@ from coppice.refused import Refused, SuspectModel
 from coppice.table import Table
 
 MIN_PARTNERS = 3
+OWN_FIGURES = ("round", "density", *Traffic._fields)
 
 
 def divided(data: Any) -> dict[str, Any]:
@@ -137,6 +138,10 @@ def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
             path.chmod(0o700 if path.is_dir() else 0o600)
 
 
+def as_setting(value: Any) -> str:
+    return str(value).lower() if isinstance(value, (bool, np.bool_)) else str(value)
+
+
 class Simulation:
     """One call of coppice.simulate. The operator tests with the script's own model."""
 
@@ -161,7 +166,7 @@ class Simulation:
             with Child(
                     "simulate", directory=directory, partners=list(self.partners), tests=self.operator is not None,
                     ownLoop=self.has_own_loop, buffers=list(first.buffers),
-                    settings={key: str(value) for key, value in settings.items()},
+                    settings={key: as_setting(value) for key, value in settings.items()},
                     **{name: str(value) for name, value in options.items() if value is not None}) as child:
                 # PyTorch's first optimiser imports modules for seconds, so create one while Java starts.
                 Optimizer([torch.zeros(1)], {})
@@ -208,4 +213,5 @@ class Simulation:
         if call["type"] == "train" and call["to"] == next(iter(self.partners)):
             self.rounds.setdefault(call["round"] - 1, {}).update(sent=call["sent"], received=call["received"])
         elif call["type"] == "test":
-            self.rounds.setdefault(call["round"], {}).update(reply["named"], density=call["density"])
+            scores = {f"test_{name}" if name in OWN_FIGURES else name: value for name, value in reply["named"].items()}
+            self.rounds.setdefault(call["round"], {}).update(scores, density=call["density"])

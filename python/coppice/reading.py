@@ -172,7 +172,10 @@ class SimulatedRun(OpenedRun):
 
     @property
     def figures(self) -> "pd.DataFrame":
-        """All scores of test= after each round, and the first partner's traffic until then. -1 is the initial model."""
+        """All scores of test= after each round, and the first partner's traffic until then. -1 is the initial model.
+
+        A score named round, density, sent or received gets the prefix test_, because those columns exist already.
+        """
         return frame("round", [{**self._rounds[number], "round": number} for number in sorted(self._rounds)])
 
 

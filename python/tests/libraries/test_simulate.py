@@ -55,6 +55,13 @@ def test_coppice_can_train_too() -> None:
     assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
 
 
+def test_settings_may_be_booleans_and_no_score_is_lost() -> None:
+    run = coppice.simulate(
+        model=network(), data=samples(180), train=loop, test=lambda _: {"density": 7}, rounds=1,
+        settings={"privacy": True})
+    assert run.definition["privacy"] and (run.figures.test_density[0], run.figures.density[0]) == (7, 1)
+
+
 def interrupt() -> None:
     signal.raise_signal(signal.SIGINT)
     time.sleep(10)
