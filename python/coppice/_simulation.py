@@ -114,6 +114,21 @@ class Partner:
 
 
 @contextlib.contextmanager
+def untrained(network: Network) -> Iterator[None]:
+    """Refuses any gradient for the script's own model. What a partner trains there is missing in its update."""
+    def refuse(_: torch.Tensor) -> None:
+        raise Refused(
+            "Your function computes with the script's own model, or a part of it. In a simulation, each partner has a"
+            " copy, so use only the model that the function gets as its first argument.", "SCRIPT")
+
+    with contextlib.ExitStack() as hooks:
+        for value in network.parameters().values():
+            if value.requires_grad:
+                hooks.enter_context(value.register_hook(refuse))  # type: ignore[no-untyped-call]
+        yield
+
+
+@contextlib.contextmanager
 def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
     """A new directory that only this user can read. In the end, it has only the evidence and the services' log."""
     try:
@@ -201,7 +216,8 @@ class Simulation:
         who = self.partners.get(call["to"], self.operator)
         assert who
         try:
-            return who.answer(call, arrays)
+            with contextlib.nullcontext() if who is self.operator else untrained(self.network):
+                return who.answer(call, arrays)
         except Refused as e:
             raise Refused(f"{call['to']}: {e}", e.reason) from None
         except Exception:

@@ -62,6 +62,14 @@ def test_settings_may_be_booleans_and_no_score_is_lost() -> None:
     assert run.definition["privacy"] and (run.figures.test_density[0], run.figures.density[0]) == (7, 1)
 
 
+def test_a_loop_that_uses_a_layer_of_the_global_model_is_refused() -> None:
+    model = network()
+    with pytest.raises(coppice.Refused, match="partner-.: .* as its first argument"):
+        coppice.simulate(
+            model=model, data=samples(180), train=lambda own, data: loop(own[:3].append(model[3]), data), rounds=1)
+    loop(model, samples())
+
+
 def interrupt() -> None:
     signal.raise_signal(signal.SIGINT)
     time.sleep(10)
