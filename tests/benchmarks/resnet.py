@@ -3,7 +3,7 @@ matplotlib.
 
     python tests/benchmarks/resnet.py RESULTS CIFAR-10
 
-RESULTS gets the plot, and keeps finished runs, so the same command resumes. The runs take about an
+RESULTS gets the plot, and keeps finished runs, so the same command resumes. The runs take half an
 hour on two cores.
 """
 
