@@ -136,7 +136,7 @@ public final class TrainingDefaults {
           NETWORK,
           network(isTable, data.channels(), data.height(), data.width()),
           !areImages
-              ? "the data are a table"
+              ? data.kind().isOneRow() ? "the data are a table" : "these are time series"
               : fitsLenet(data) ? "these are images" : "the images are too small for others");
     }
     draft.choose(
@@ -302,6 +302,9 @@ public final class TrainingDefaults {
   }
 
   private static String network(boolean isTable, int channels, int height, int width) {
+    if (height == 1 && width > 1) {
+      return Architecture.CONV1D;
+    }
     return isTable ? Architecture.TABULAR : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
   }
 

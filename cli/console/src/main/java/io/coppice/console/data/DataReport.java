@@ -23,6 +23,7 @@ import io.coppice.data.table.checks.LabelLeaks;
 import io.coppice.data.table.checks.SchemaSkew;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.data.table.schema.SchemaFile;
+import io.coppice.engine.nn.Architecture;
 import io.coppice.experiments.federation.LocalData;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.planner.DataDefaults;
@@ -328,7 +329,12 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
       spec = spec.with(new ImageFormat(List.of(data.height(), data.width()), colours, null));
     } else if (data.kind() != DataKind.TABLE) {
       int channels = spec.columns().isEmpty() ? data.channels() : spec.inputs();
-      definition.put("model", Map.of("input", List.of(channels, data.height(), data.width())));
+      Map<String, Object> model = new LinkedHashMap<>();
+      if (data.height() == 1 && data.width() > 1) {
+        model.put("network", Architecture.CONV1D);
+      }
+      model.put("input", List.of(channels, data.height(), data.width()));
+      definition.put("model", model);
     }
     definition.put(
         "data", new ObjectMapper().convertValue(spec.toJson().put("origin", "rows"), Map.class));

@@ -18,6 +18,9 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
   /** The network for small images that are learned from scratch. */
   public static final String TINY = "tiny";
 
+  /** The one-dimensional convolutional network for windows of time series, and for signals. */
+  public static final String CONV1D = "conv1d";
+
   /** The network for the rows of a table. It has two hidden layers of equal width. */
   public static final String TABULAR = "tabular";
 

@@ -1,5 +1,7 @@
 package io.coppice.engine.nn;
 
+import static io.coppice.common.Preconditions.checkArgument;
+
 import io.coppice.engine.nn.Initialisation.Fan;
 import io.coppice.engine.nn.LayerSpec.BatchNorm;
 import io.coppice.engine.nn.LayerSpec.Convolution;
@@ -28,6 +30,7 @@ final class Networks {
   static final Map<String, BiFunction<Shape, Integer, List<LayerSpec>>> BY_NAME =
       new TreeMap<>(
           Map.ofEntries(
+              Map.entry(Architecture.CONV1D, Networks::conv1d),
               Map.entry("conv2", (_, classes) -> conv2(HE, HE, classes)),
               Map.entry(
                   "conv2-paper",
@@ -180,6 +183,30 @@ final class Networks {
     }
     layers.add(new Flatten());
     layers.add(new Linear("fc", classes, weights));
+    return layers;
+  }
+
+  /**
+   * For time series, whose steps are the columns of the input. Each stage halves the steps, until
+   * eight are left. They are not averaged, because the label often depends on the last ones.
+   */
+  private static List<LayerSpec> conv1d(Shape input, int classes) {
+    checkArgument(input.height() == 1, "it takes time series, which have a single row");
+    Initialisation weights = new KaimingUniform(1, Fan.IN);
+    List<LayerSpec> layers = new ArrayList<>();
+    int steps = input.width();
+    for (int stage = 1; stage == 1 || steps > 8; stage++) {
+      // A wide first kernel keeps long windows within a microcontroller's memory, as in Zhang et
+      // al., "A New Deep Learning Model for Fault Diagnosis", 2017.
+      int stride = Math.ceilDiv(steps, 128);
+      Axis kernel = new Axis(2 * stride + 1, stride, stride);
+      steps = kernel.windows(steps);
+      layers.add(new Convolution("conv" + stage, 32, Axis.SINGLE, kernel, true, true, weights));
+      layers.add(new Relu());
+      layers.add(new MaxPool(Axis.SINGLE, new Axis(2, 2, steps % 2, 0, 1)));
+      steps = Math.ceilDiv(steps, 2);
+    }
+    layers.addAll(fullyConnected(weights, 64, classes));
     return layers;
   }
 

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ArchitectureTest {
 
@@ -94,11 +95,19 @@ class ArchitectureTest {
     assertThat(architecture.stack().output()).isEqualTo(new Shape(7, 1, 1));
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {2, 9, 30, 129, 1460, 65_536})
+  void conv1dStaysSmallForAnyWindow(int window) {
+    Architecture network = new Architecture("conv1d", 1, 1, window, 4);
+    assertThat(network.layout().size()).isLessThan(65_000);
+    assertThat(network.stack().output(0).size()).isLessThanOrEqualTo(32 * 128);
+  }
+
   @Test
   void unknownNetworkNamesTheKnownOnes() {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
-            "There is no network \"resnet\"; choose from conv2, conv2-paper, conv4, lenet5, logistic,"
+            "There is no network \"resnet\"; choose from conv1d, conv2, conv2-paper, conv4, lenet5, logistic,"
                 + " mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper.");
   }
 

@@ -138,7 +138,9 @@ public final class CFile {
                 .filter(text -> !text.isEmpty())
                 .map(text -> "\n * " + quoted(text))
                 .collect(Collectors.joining()),
-            in.height() + " x " + in.width() + " values, row by row, for",
+            in.height() == 1 && in.width() > 1
+                ? in.width() + " successive values, oldest first, for"
+                : in.height() + " x " + in.width() + " values, row by row, for",
             String.join("\n *   ", inputs),
             classes.isEmpty()
                 ? "The output is the predicted number, in its unit."

@@ -144,6 +144,11 @@ class CFileTest {
   }
 
   @Test
+  void computesTheNetworkForTimeSeries() throws Exception {
+    compare(TestModels.of(new Architecture("conv1d", 3, 1, 301, 4), 3), Precision.INT8);
+  }
+
+  @Test
   void prunedWeightsTakeOneBitOfFlash() {
     TrainedModel model = TestModels.of(new Architecture("logistic", 1, 20, 20, 10), 3);
     Mask tenth = RandomMask.of(model.layout(), 0.1, 1);

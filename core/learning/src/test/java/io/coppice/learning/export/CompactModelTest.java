@@ -64,8 +64,10 @@ class CompactModelTest {
               .toList();
     }
     return Stream.concat(
-        Stream.of("conv4", "dscnn", "lenet5", "mlp", "resnet18", "vgg11")
-            .map(name -> TestNetworks.of(name, 3, 32, 32, 10)),
+        Stream.concat(
+            Stream.of("conv4", "dscnn", "lenet5", "mlp", "resnet18", "vgg11")
+                .map(name -> TestNetworks.of(name, 3, 32, 32, 10)),
+            Stream.of(new Architecture("conv1d", 3, 1, 301, 10))),
         imported.stream().map(file -> OnnxNetwork.read(file).architecture()));
   }
 

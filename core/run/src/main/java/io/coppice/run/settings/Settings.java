@@ -168,7 +168,7 @@ public final class Settings {
           Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; tiny for small images, mobilenet for photos, tabular for columns with ramps, mlp for others",
+                  "lenet5; tiny for small images, mobilenet for photos, tabular for columns with ramps, conv1d for time series, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -730,7 +730,10 @@ public final class Settings {
   }
 
   private static double learningRate(TrainingRun run) {
-    return !DataSettings.hasTarget(run) ? 0.1 : DataSettings.haveRamps(run) ? 0.05 : 0.01;
+    if (!DataSettings.hasTarget(run) || NETWORK.is(run, Architecture.CONV1D)) {
+      return 0.1;
+    }
+    return DataSettings.haveRamps(run) ? 0.05 : 0.01;
   }
 
   /** Private runs get less, because with 0.8 their sums reveal clearly more (docs/privacy.md). */
