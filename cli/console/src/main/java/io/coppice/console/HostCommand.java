@@ -5,7 +5,6 @@ import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
-import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.host.Host;
@@ -46,9 +45,9 @@ final class HostCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
-    Optional<Dataset> test =
-        Optional.ofNullable(testData)
-            .map(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
+    Optional<Path> test = Optional.ofNullable(testData);
+    // Each run reads them in its own way, but a wrong path should be found now.
+    test.ifPresent(path -> UserError.reading("--test-data", () -> Datasets.open(path, Split.TEST)));
     Coalition coalition = Host.coalition(directory, name);
     LogFile.open(directory.resolve(HostServices.LOG_FILE));
     var options = new Host.Options(Optional.ofNullable(port), test, Optional.ofNullable(cluster));

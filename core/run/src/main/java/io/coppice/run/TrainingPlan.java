@@ -8,6 +8,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
@@ -25,7 +26,9 @@ import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRules;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiFunction;
 
 /**
@@ -203,6 +206,17 @@ public final class TrainingPlan extends RunDefinition {
     List<Integer> input = run.getArchitecture().getInputShape();
     boolean hasColumnNames = run.getData() != null && !run.getData().getColumns().isEmpty();
     return DataKind.of(input.get(1), input.get(2), hasColumnNames);
+  }
+
+  /**
+   * Reads test data, which take this run's window, and whatever else its schema fixes.
+   *
+   * @param schema the file that the run was started with, if it is at hand
+   * @throws DataFormatException if they cannot be read
+   */
+  public Dataset readTestData(Path path, Optional<Path> schema) {
+    int width = definition().getArchitecture().getInputShape().getLast();
+    return Datasets.openToTest(path, dataSpec(), width, schema);
   }
 
   /** How all agents prepare their data. */

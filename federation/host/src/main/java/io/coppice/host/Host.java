@@ -4,9 +4,6 @@ import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
-import io.coppice.data.Dataset;
-import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.protocol.log.EventLog;
@@ -56,7 +53,7 @@ public final class Host implements AutoCloseable {
    * @param cluster that holds the log; empty for a broker in this process
    */
   public record Options(
-      Optional<Integer> port, Optional<Dataset> testData, Optional<ClusterOptions> cluster) {
+      Optional<Integer> port, Optional<Path> testData, Optional<ClusterOptions> cluster) {
     public static final Options DEFAULT =
         new Options(Optional.empty(), Optional.empty(), Optional.empty());
   }
@@ -126,10 +123,11 @@ public final class Host implements AutoCloseable {
       throws InterruptedException {
     Path directory = coalition.directory();
     TestData test =
-        options.testData().isPresent()
-            ? TestData.always(options.testData())
-            : run ->
-                coalition.testData(run.id()).map(path -> () -> Datasets.open(path, Split.TEST));
+        run ->
+            options
+                .testData()
+                .or(() -> coalition.testData(run.id()))
+                .map(path -> () -> run.readTestData(path, coalition.schema(run.id())));
     if (options.cluster().isEmpty()) {
       return HostServices.start(directory, EmbeddedCluster.start(directory, 0, 0, SIZING), test);
     }

@@ -8,8 +8,6 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
-import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
@@ -172,14 +170,15 @@ final class NextRun {
   }
 
   /** What the planner needs to continue. Prints what the old model is worth on the newest data. */
-  Facts.Previous facts(Optional<Path> data, PrintWriter out) {
+  Facts.Previous facts(Optional<Path> data, Optional<Path> schema, PrintWriter out) {
     Assessment assessment = Assessment.of(previous);
     if (assessment.isWarning()) {
       out.println(assessment.diagnostic().orElseThrow().about("Run " + previous.run().id()));
     }
     out.printf("Continues from run %s, after round %d.%n", earlier.id(), round.round());
     List<String> found =
-        data.map(path -> UserError.reading("--data", () -> test(path, out))).orElse(List.of());
+        data.map(path -> UserError.reading("--data", () -> test(path, schema, out)))
+            .orElse(List.of());
 
     return facts(found);
   }
@@ -189,13 +188,13 @@ final class NextRun {
   }
 
   /** Returns the classes that the model does not know. Their samples count as mistakes. */
-  private List<String> test(Path path, PrintWriter out) {
+  private List<String> test(Path path, Optional<Path> schema, PrintWriter out) {
     if (!earlier.hasLayers()) {
       out.println("Coppice has no layers for its network, so it cannot test it on --data.");
       return List.of();
     }
     DataSpec spec = earlier.dataSpec();
-    Dataset data = Datasets.open(path, Split.TEST, spec.label()).labelled();
+    Dataset data = earlier.readTestData(path, schema).labelled();
     IntPredicate isKnown =
         i -> spec.target().isPresent() || spec.classes().contains(data.className(i));
     int[] known = IntStream.range(0, data.size()).filter(isKnown).toArray();

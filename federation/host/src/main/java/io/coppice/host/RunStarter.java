@@ -201,17 +201,18 @@ public final class RunStarter {
     }
     plan.explain(details);
     TrainingRun run = plan.named(id);
-    return publish(run, plan.weights(run), options.data(), List.of());
+    return publish(run, plan.weights(run), options.data(), options.schema(), List.of());
   }
 
   Optional<TrainingPlan> startNext(Overrides given, NextRun next)
       throws IOException, InterruptedException {
     Optional<Path> data =
         options.data().or(() -> coalition.flatMap(hosted -> testDataOf(next.previous(), hosted)));
+    Optional<Path> schema = coalition.flatMap(hosted -> hosted.schema(next.previous().id()));
     boolean hadNoise = next.previous().hasDifferentialPrivacy();
     List<String> withoutNoise =
         hadNoise ? fromFreshWeights(data, next.previous()) : options.typed();
-    facts = gather(given, withoutNoise).with(next.facts(data, out));
+    facts = gather(given, withoutNoise).with(next.facts(data, schema, out));
     Plan plan = RunPlanner.plan(given, facts);
     // A series with noise has had this question about its test data.
     confirmUnprotected(plan, given, hadNoise ? options.data() : data, Optional.empty());
@@ -220,7 +221,7 @@ public final class RunStarter {
     var weights = next.addWeights(run);
     tell(plan);
     plan.explain(details);
-    return publish(run, weights, data, next.runs());
+    return publish(run, weights, data, schema, next.runs());
   }
 
   /**
@@ -311,6 +312,7 @@ public final class RunStarter {
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Optional<Path> data,
+      Optional<Path> schema,
       List<TrainingPlan> earlier)
       throws IOException, InterruptedException {
     if (options.dryRun()) {
@@ -329,6 +331,9 @@ public final class RunStarter {
       return existing;
     }
     checkCosts(run);
+    if (coalition.isPresent()) {
+      coalition.get().keepSchema(run.getRunId(), schema);
+    }
     if (coalition.isPresent() && data.isPresent() && ImportedNetwork.hasLayers(run)) {
       coalition.get().testOn(run.getRunId(), data.get());
       details.printf(
@@ -366,7 +371,10 @@ public final class RunStarter {
               "The schema has windows but no 'interval: SECONDS', so nobody is warned of another sampling rate."));
     }
     if (options.data().isPresent()) {
-      Supplier<Dataset> test = () -> Datasets.open(options.data().get(), Split.TEST, spec.label());
+      Supplier<Dataset> test =
+          () ->
+              Datasets.openToTest(
+                  options.data().get(), spec, schema.options().window(), options.schema());
       notes.addAll(UserError.reading("--data", () -> schema.preprocess(test.get()).notes()));
     }
     return new Facts.Data(schema.table(), spec);

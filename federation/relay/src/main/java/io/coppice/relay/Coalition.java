@@ -35,6 +35,7 @@ public record Coalition(Path directory, URI address) {
   private static final String ADDRESS = "address";
   private static final String MOVED = "moved.txt";
   private static final String TEST_DATA = "test-data";
+  private static final String SCHEMAS = "test-schemas";
   private static final String UNPROTECTED = "unprotected.txt";
   private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
@@ -180,6 +181,21 @@ public record Coalition(Path directory, URI address) {
     WholeFile.write(
         Files.createDirectories(directory.resolve(TEST_DATA)).resolve(runId),
         file -> Files.writeString(file, data.toAbsolutePath() + "\n"));
+  }
+
+  /** The copy of the schema that a run, or the first run of its series, was started with. */
+  public Optional<Path> schema(String runId) {
+    return Optional.of(directory.resolve(SCHEMAS).resolve(runId)).filter(Files::exists);
+  }
+
+  /** Keeps a copy of a run's schema, which says how its test data are read. */
+  public void keepSchema(String runId, Optional<Path> schema) throws IOException {
+    Path copy = Files.createDirectories(directory.resolve(SCHEMAS)).resolve(runId);
+    if (schema.isEmpty()) {
+      WholeFile.delete(copy); // a run that was lost in a restore may have had this id
+    } else {
+      WholeFile.write(copy, file -> Files.write(file, Files.readAllBytes(schema.get())));
+    }
   }
 
   /** Whether the operator has accepted that the people behind a file get no privacy guarantee. */

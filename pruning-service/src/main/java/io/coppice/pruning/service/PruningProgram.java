@@ -1,6 +1,7 @@
 package io.coppice.pruning.service;
 
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -34,9 +35,16 @@ public final class PruningProgram extends MicronautProgram {
 
   @Override
   protected PruningService start(EventLog log, MeterRegistry meters) {
+    PruningService.TestData forRuns =
+        run ->
+            test.map(
+                data ->
+                    () ->
+                        run.dataKind() == DataKind.WINDOWS
+                            ? run.readTestData(testData, Optional.empty())
+                            : data);
     PruningService service =
-        new PruningService(
-            log, Optional.ofNullable(instanceId), PruningService.TestData.always(test), meters);
+        new PruningService(log, Optional.ofNullable(instanceId), forRuns, meters);
     service.start();
     return service;
   }

@@ -67,10 +67,11 @@ final class ModelExportCommand extends Subcommand {
           "--out is %s; it names a C function, so it must start with a letter, and have only letters, digits, '-' and '_'.",
           file);
     }
-    Optional<Dataset> own =
-        Optional.ofNullable(data)
+    Optional<Dataset> photos =
+        Optional.ofNullable(unknown ? data : null)
             .map(_ -> UserError.reading("--data", () -> Datasets.open(data, Split.TEST)));
-    ModelCard found = chosen.read(unknown ? own : Optional.empty());
+    ModelCard found = chosen.read(photos);
+    Optional<Dataset> own = photos.or(() -> Optional.ofNullable(data).map(_ -> readData(found)));
     if (unknown && found.known().isEmpty()) {
       throw UserError.badInput(
           "--unknown needs the last model of a pretrained photo network, and test photos of its classes in --data.");
@@ -117,6 +118,10 @@ final class ModelExportCommand extends Subcommand {
     } catch (IOException e) {
       throw UserError.failed(e, "The model cannot be written to " + file + ": " + e.getMessage());
     }
+  }
+
+  private Dataset readData(ModelCard card) {
+    return UserError.reading("--data", () -> PrecisionOption.testData(data, card.model()));
   }
 
   private String name() {

@@ -3,8 +3,8 @@ package io.coppice.console.model;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.PackedWeights;
 import io.coppice.learning.onnx.Precision;
@@ -46,7 +46,7 @@ final class PrecisionOption {
     try {
       Coalition.find(Path.of(Coalition.DEFAULT_DIRECTORY))
           .flatMap(coalition -> coalition.testData(card.model().run()))
-          .ifPresent(path -> card.testRounding(Datasets.open(path, Split.TEST)));
+          .ifPresent(path -> card.testRounding(testData(path, card.model())));
     } catch (IllegalArgumentException e) {
       out.println(
           Diagnostic.warning(
@@ -54,6 +54,17 @@ final class PrecisionOption {
               "The file was not tested on the run's test data: %s",
               e.getMessage()));
     }
+  }
+
+  /** The schema of a run, if this command runs in the operator's directory. */
+  static Optional<Path> schemaOf(String runId) {
+    return Coalition.find(Path.of(Coalition.DEFAULT_DIRECTORY))
+        .flatMap(coalition -> coalition.schema(runId));
+  }
+
+  static Dataset testData(Path path, TrainedModel model) {
+    return Datasets.openToTest(
+        path, model.data(), model.architecture().width(), schemaOf(model.run()));
   }
 
   /** States the memory that a large packed file needs, because its size suggests far less. */

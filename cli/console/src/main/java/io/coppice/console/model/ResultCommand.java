@@ -15,8 +15,6 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
-import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
@@ -227,7 +225,7 @@ public final class ResultCommand extends Subcommand {
 
   /** Fails before the verification, which takes long. */
   private Dataset readData(TrainingPlan run) {
-    Dataset own = Datasets.open(data, Split.TEST);
+    Dataset own = run.readTestData(data, PrecisionOption.schemaOf(run.id()));
     run.preprocess(own);
     return own;
   }

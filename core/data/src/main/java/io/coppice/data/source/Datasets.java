@@ -122,6 +122,23 @@ public final class Datasets {
   }
 
   /**
+   * Reads test data for a model. Tables take its label and window, and whatever else its schema
+   * says about forming samples, unless their own data.yaml has these keys.
+   *
+   * @param spec the model's preprocessing
+   * @param width of the model's input
+   * @param schema the file that the model's run was started with, if it is at hand
+   * @throws DataFormatException as {@link #open} does
+   */
+  public static Dataset openToTest(Path path, DataSpec spec, int width, Optional<Path> schema) {
+    int window = spec.columns().isEmpty() ? 1 : width;
+    TableOptions fixed =
+        schema.map(file -> TableOptions.read(file, Optional.empty())).orElse(TableOptions.DEFAULTS);
+    return read(
+        path, Split.TEST, folder -> TableOptions.ofTestData(folder, spec.label(), window, fixed));
+  }
+
+  /**
    * Reads a partner's training data.
    *
    * @param agreed the schema stored when the data's owner consented to training, which replaces

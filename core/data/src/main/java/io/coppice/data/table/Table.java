@@ -750,7 +750,7 @@ public final class Table {
       if (!all.containsKey(name)) {
         throw new DataFormatException(
             "%s: '%s' names a column %s, which %s lacks.%s",
-            options.fileFor(file()),
+            Files.exists(options.fileFor(file())) ? options.fileFor(file()) : "The run's schema",
             option,
             name,
             file(),

@@ -202,17 +202,50 @@ public record TableOptions(
    * @throws DataFormatException if the file is malformed
    */
   public static TableOptions in(Path directory, Optional<String> label) {
+    return read(fileIn(directory), label);
+  }
+
+  /**
+   * Reads the options of a run's test data. The run supplies the keys that turn rows into samples,
+   * unless the directory's own file has them. File formats and names are never taken over.
+   *
+   * @param label the run's label column
+   * @param window the number of rows in one sample of the run
+   * @param schema the options of the schema that the run was started with; may be the defaults
+   * @throws DataFormatException if the file is malformed
+   */
+  public static TableOptions ofTestData(
+      Path directory, Optional<String> label, int window, TableOptions schema) {
+    ObjectNode inherited = MAPPER.createObjectNode();
+    label.ifPresent(column -> inherited.put("label", column));
+    schema.predict.ifPresent(kind -> inherited.put("predict", kind));
+    inherited.set("ranges", MAPPER.valueToTree(schema.ranges));
+    inherited.set("gaps", MAPPER.valueToTree(schema.gaps));
+    if (window > 1) {
+      inherited.put("window", window).put("stride", schema.window > 1 ? schema.stride : window);
+      inherited.set(
+          "keep", MAPPER.valueToTree(schema.keep.stream().map(schema.mapping::name).toList()));
+      schema.together.ifPresent(column -> inherited.put("together", column));
+    }
+    return read(fileIn(directory), Optional.empty(), inherited);
+  }
+
+  private static Path fileIn(Path directory) {
     List<Path> misnamed = OptionFiles.misnamed(directory);
     if (!misnamed.isEmpty()) {
       throw new DataFormatException(
           "%s has options for a table, but only %s is read. Put them there, or move the file to another directory.",
           misnamed.getFirst(), directory.resolve(FILE));
     }
-    return read(directory.resolve(FILE), label);
+    return directory.resolve(FILE);
   }
 
   /** As {@link #in}, for a file of any name. */
   public static TableOptions read(Path file, Optional<String> label) {
+    return read(file, label, MAPPER.createObjectNode());
+  }
+
+  private static TableOptions read(Path file, Optional<String> label, ObjectNode inherited) {
     try (InputStream in =
         Files.exists(file, LinkOption.NOFOLLOW_LINKS)
             ? Files.newInputStream(file)
@@ -230,6 +263,10 @@ public record TableOptions(
       if (entries.has("names") && (entries.has("train") || entries.has("nc"))) { // YOLO's data.yaml
         entries.retain("together", "identifier", "keep", "ignore");
       }
+      if (entries.has("identifier")) {
+        inherited.remove("together"); // the two keys exclude each other
+      }
+      inherited.properties().forEach(key -> entries.putIfAbsent(key.getKey(), key.getValue()));
       label.ifPresent(name -> entries.put("label", name));
       return MAPPER
           .readValue(Notation.composed(entries.toString()), TableOptions.class)

@@ -145,7 +145,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
   private void checkSame(String key, Function<TableOptions, ?> value, Table test) {
     if (!value.apply(options).equals(value.apply(test.options()))) {
       throw new DataFormatException(
-          "The schema has '%s: %s', so these data need that line in %s.",
+          "The schema has '%s: %s', so these data need the same line in %s.",
           key, value.apply(options), test.options().fileFor(test.file()));
     }
   }

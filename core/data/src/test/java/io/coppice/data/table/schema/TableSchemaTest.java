@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -243,6 +244,29 @@ schema:
     assertThatThrownBy(() -> schema.preprocess(table("x,y", 100, row))).hasMessageContaining(line);
     options(line);
     assertThat(schema.preprocess(table("x,y", 100, row)).width()).isEqualTo(schema.table().width());
+  }
+
+  @Test
+  void testDataTakeWhatTheSchemaFixesUnlessTheySayOtherwise(@TempDir Path other)
+      throws IOException {
+    Path file =
+        options(
+            "label: y\nwindow: 4\nstride: 2\ntogether: cow\nranges: [5.5]\nseparator: ';'\n"
+                + "schema: {cow: identifier, x: {kind: number, range: [0, 9]}, y: {kind: number, range: [0, 9]}}");
+    SchemaFile schema = SchemaFile.read(file, Optional.empty());
+    Stream<String> rows =
+        IntStream.range(0, 100).mapToObj(i -> "%d,%d.5,%d".formatted(i / 10, i % 7, i % 9));
+    Path test =
+        Files.write(other.resolve("test.csv"), Stream.concat(Stream.of("cow,x,y"), rows).toList());
+    Supplier<Dataset> read =
+        () -> schema.preprocess(Datasets.openToTest(test, schema.spec(), 4, Optional.of(file)));
+
+    assertThat(read.get().size()).as("four windows for each of ten cows").isEqualTo(40);
+    assertThat(read.get().classes()).isEqualTo(2);
+    Files.writeString(other.resolve("data.yaml"), "stride: 1");
+    assertThat(read.get().size()).isEqualTo(70);
+    Files.writeString(other.resolve("data.yaml"), "window: 5");
+    assertThatThrownBy(read::get).hasMessageContaining("window: 4");
   }
 
   @Test
