@@ -5,12 +5,15 @@ import static io.coppice.console.data.SnapshotOptions.isTopic;
 import io.coppice.agent.ThreadsOption;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
+import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.data.SnapshotOptions;
 import io.coppice.console.join.BootService;
+import io.coppice.console.join.ProgressDisplay;
 import io.coppice.engine.Cores;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
+import io.coppice.partner.Question;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.relay.Invitation;
@@ -24,6 +27,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -83,6 +88,9 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--remove-service")
   private boolean removesService;
 
+  /** Held while a question is open, so that no progress is drawn over the owner's answer. */
+  private final Lock screen = new ReentrantLock();
+
   private final Reader in;
   private final Path workingDirectory;
 
@@ -130,7 +138,8 @@ final class JoinCommand extends Subcommand {
     }
     TerminalApprover approver = new TerminalApprover(in, out);
     PartnerNode.Builder partner =
-        configure(PartnerNode.builder(file, home.directory())).approver(approver);
+        configure(PartnerNode.builder(file, home.directory()))
+            .approver(question -> ask(approver, question));
     if (shared != null) {
       share(new ModelStore(home), approver);
     }
@@ -198,6 +207,15 @@ final class JoinCommand extends Subcommand {
     return partner.listener(this::print);
   }
 
+  private Optional<Boolean> ask(TerminalApprover approver, Question question) {
+    screen.lock();
+    try {
+      return approver.approve(question);
+    } finally {
+      screen.unlock();
+    }
+  }
+
   private void print(PartnerEvent event) {
     if (verbose || event.isImportant()) {
       out.println(event.diagnostic());
@@ -209,9 +227,19 @@ final class JoinCommand extends Subcommand {
         node) {
       out.printf(
           "%nReady. Leave this running to take part in runs; Ctrl-C ends it. The same command resumes.%n");
+      var display = new ProgressDisplay(out, PlainWriter.isTerminal(), System::nanoTime);
       while (!stop.isGiven()) {
         node.awaitEnd(Duration.ofMillis(200));
+        if (screen.tryLock()) {
+          try {
+            display.show(node.progress());
+          } finally {
+            screen.unlock();
+          }
+        }
       }
+    } finally {
+      out.status("");
     }
   }
 

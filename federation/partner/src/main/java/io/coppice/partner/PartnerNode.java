@@ -103,6 +103,7 @@ public final class PartnerNode implements AutoCloseable {
   private final AgentService agent;
   private final KeeperService keeper;
   private final RoundVerifiers verifiers;
+  private final ProgressFollowers progress;
 
   /** The owner's data files; empty if the partner has a {@link Trainer} instead. */
   private final Optional<OwnFiles> files;
@@ -475,6 +476,7 @@ public final class PartnerNode implements AutoCloseable {
         new AgentIdentity(Voucher.agentOf(home.partner()), AgentKey.in(home.keyFile()), consent);
     agent = new AgentService(log, identity, List.of(), workload, setup.device(), meters);
     verifiers = new RoundVerifiers(log, home, agent, meters);
+    progress = new ProgressFollowers(log, home, meters);
   }
 
   private void takePart() {
@@ -496,6 +498,7 @@ public final class PartnerNode implements AutoCloseable {
   private void startOver() {
     relay.terms().reportAgain(); // a restored relay may have outdated privacy terms
     keeper.startOver();
+    progress.startOver();
     if (Role.PARTNER.includes(home.partner())) {
       agent.startOver();
       verifiers.startOver();
@@ -757,6 +760,11 @@ public final class PartnerNode implements AutoCloseable {
     new SuspectModels(home).accept(run.digest(), log.state(run).lastClosedRound());
   }
 
+  /** Returns a snapshot of each run that is training now, by id. It needs no connection. */
+  public List<Progress> progress() {
+    return progress.all();
+  }
+
   /** What agent and keeper have sent and received since this node started. */
   public Traffic traffic() {
     return RelayTransport.of(log.cluster()).traffic();
@@ -787,6 +795,7 @@ public final class PartnerNode implements AutoCloseable {
     agent.close();
     keeper.close();
     verifiers.close();
+    progress.close();
     Failures.closeQuietly(detector, "the rollback detector");
     // Release only once, because a newer node in this directory may be using the transport by now.
     if (!isReleased.getAndSet(true)) {

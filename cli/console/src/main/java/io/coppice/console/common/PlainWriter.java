@@ -20,8 +20,14 @@ public final class PlainWriter extends PrintWriter {
 
   private static final String SUCCESS = "\033[1;32m%s\033[0m";
 
+  /** Replaces the cursor's line. Wrapping is off meanwhile, because a wrapped line would stay. */
+  private static final String STATUS = "\r\033[K\033[?7l%s\033[?7h\r";
+
   private final Set<Diagnostic> held = new LinkedHashSet<>();
   private boolean isHolding;
+
+  /** What {@link #status} has drawn; empty once other output has replaced it. */
+  private String status = "";
 
   public PlainWriter(PrintWriter out) {
     super(out, true);
@@ -76,14 +82,37 @@ public final class PlainWriter extends PrintWriter {
     printRaw(isTerminal() ? (isGood ? SUCCESS : WARNING).formatted(text) : text);
   }
 
-  static boolean isTerminal() {
+  public static boolean isTerminal() {
     return System.console() != null && System.console().isTerminal();
   }
 
   private void printRaw(String line) {
-    String text = line + System.lineSeparator();
-    super.write(text, 0, text.length());
+    writeRaw(line + System.lineSeparator());
     flush();
+  }
+
+  private void writeRaw(String text) {
+    synchronized (lock) {
+      status("");
+      super.write(text, 0, text.length());
+    }
+  }
+
+  /** Shows a line on a terminal until the next output, from whichever thread, replaces it. */
+  public void status(String line) {
+    synchronized (lock) {
+      if (!line.equals(status)) {
+        status = line;
+        String text = STATUS.formatted(PlainText.line(line));
+        super.write(text, 0, text.length());
+        flush();
+      }
+    }
+  }
+
+  @Override
+  public void println() {
+    printRaw("");
   }
 
   /** Replaces the line that the cursor is in, and returns to its start. */
@@ -105,7 +134,6 @@ public final class PlainWriter extends PrintWriter {
 
   @Override
   public void write(String text, int offset, int length) {
-    String plain = PlainText.lines(text.substring(offset, offset + length));
-    super.write(plain, 0, plain.length());
+    writeRaw(PlainText.lines(text.substring(offset, offset + length)));
   }
 }

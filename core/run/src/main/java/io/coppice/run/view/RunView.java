@@ -852,7 +852,7 @@ public final class RunView implements AutoCloseable {
 
   /** The seconds that each closed round took, from round 0. */
   double[] seconds() {
-    return IntStream.rangeClosed(0, lastClosedRound()).mapToDouble(clock::seconds).toArray();
+    return clock.firstSeconds(lastClosedRound() + 1);
   }
 
   /** The newest closed round whose figures are complete. */

@@ -30,6 +30,9 @@ public final class TimeLeft {
    */
   private static final int MIN_ROUNDS = 5;
 
+  /** After rounds of this many seconds in all, the start no longer matters, and two are enough. */
+  private static final int LONG_SECONDS = 120;
+
   private TimeLeft() {}
 
   /** Mean duration of the newest rounds; 0 if there are none. */
@@ -52,10 +55,31 @@ public final class TimeLeft {
                     : round
                         .getOpenedAt()
                         // An int, so that absurd times in a forged ledger cannot overflow.
-                        .plusSeconds((int) (GRACE_SECONDS + SLOWEST * usualSeconds(rounds))));
+                        .plusSeconds((int) stallSeconds(rounds)));
   }
 
-  /** Remaining seconds; empty until five rounds have closed, and while the run is stalled. */
+  private static double stallSeconds(double[] rounds) {
+    return GRACE_SECONDS + SLOWEST * usualSeconds(rounds);
+  }
+
+  private static boolean areTooFew(double[] rounds) {
+    return rounds.length < (Arrays.stream(rounds).sum() < LONG_SECONDS ? MIN_ROUNDS : 2);
+  }
+
+  /**
+   * Like {@link #seconds(RunView)}, for a device whose clock may differ from the operator's.
+   *
+   * @param closed the seconds of each closed round
+   * @param rounds the number of rounds in all
+   * @param waited the seconds since the last round closed
+   */
+  public static OptionalDouble seconds(double[] closed, int rounds, double waited) {
+    return areTooFew(closed) || waited > stallSeconds(closed)
+        ? OptionalDouble.empty()
+        : OptionalDouble.of((rounds - closed.length) * usualSeconds(closed));
+  }
+
+  /** Remaining seconds; empty in the first rounds, and while the run is stalled. */
   public static OptionalDouble seconds(RunView view) {
     return seconds(view, Instant.now());
   }
@@ -63,7 +87,7 @@ public final class TimeLeft {
   static OptionalDouble seconds(RunView view, Instant now) {
     double[] rounds = view.seconds();
     int left = view.lastRound() - view.lastClosedRound();
-    return rounds.length < MIN_ROUNDS || stallsAt(view).filter(now::isAfter).isPresent()
+    return areTooFew(rounds) || stallsAt(view).filter(now::isAfter).isPresent()
         ? OptionalDouble.empty()
         : OptionalDouble.of(left * usualSeconds(rounds));
   }
