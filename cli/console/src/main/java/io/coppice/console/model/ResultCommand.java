@@ -208,6 +208,7 @@ public final class ResultCommand extends Subcommand {
 
   /** Has the last word. A useless model fails the command, so that no script installs it. */
   private void assess(RunView view) {
+    view.whyNotHighest().ifPresent(out::println);
     if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
       out.println(RunView.CHOSEN_BY_SCORE);
     }

@@ -92,6 +92,7 @@ final class RunWatchCommand extends Subcommand {
       view.bestRound()
           .flatMap(RoundProgress::verdict)
           .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+      view.whyNotHighest().ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);

@@ -115,6 +115,7 @@ record Summary(
                 view.isChosenByValidation()
                     ? "The partners' validation chose it."
                     : RunView.CHOSEN_BY_SCORE));
+    view.whyNotHighest().ifPresent(out::println);
     view.validatedResult().ifPresent(out::println);
     verdict
         .flatMap(MetricsSummary::recall)

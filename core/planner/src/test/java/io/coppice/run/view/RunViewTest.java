@@ -243,6 +243,8 @@ class RunViewTest {
             entry("east", "has not joined as a keeper"),
             entry("north", "has not joined"),
             entry("west", "has not joined"));
+    assertThat(RunStatus.of(view).toString())
+        .endsWith("; east has not joined as a keeper; north, west have not joined");
   }
 
   @Test
@@ -583,6 +585,13 @@ class RunViewTest {
         .map(RoundProgress::round)
         .contains(2);
     assertThat(Assessment.of(close).diagnostic()).isEmpty();
+    assertThat(close.whyNotHighest())
+        .contains("Round 1 had accuracy 0.9200, but its model was pruned right after that test.");
+    assertThat(cut(right(92, 92, 0.3), right(90, 90, 0.3), right(90, 90, 0.3)).whyNotHighest())
+        .contains(
+            "Round 0 had accuracy 0.9200, but its model was larger (density 1.0000), and not clearly better.");
+    assertThat(cut(right(90, 90, 0.3), right(90, 90, 0.3), right(92, 92, 0.3)).whyNotHighest())
+        .isEmpty();
     assertThat(close.isChosenByScore(2)).isTrue();
     assertThat(close.isChosenByScore(3)).isFalse();
 

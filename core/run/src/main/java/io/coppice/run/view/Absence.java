@@ -1,6 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.Figures;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
@@ -23,6 +24,9 @@ import java.util.Optional;
 public final class Absence {
 
   private static final String START = "does not take part: ";
+
+  static final String NOT_JOINED = "has not joined";
+  static final int MAX_NAMED = 12;
 
   private Absence() {}
 
@@ -116,8 +120,7 @@ public final class Absence {
   }
 
   /**
-   * A sentence for each missing agent or keeper. Those that have declined for the same reason share
-   * one.
+   * A sentence for each reason why agents or keepers are missing.
    *
    * @param missing see {@link RunStatus#missing}
    */
@@ -129,6 +132,8 @@ public final class Absence {
         (why, all) -> {
           if (all.size() > 1 && why.startsWith(START)) {
             sentences.add(String.join(", ", all) + why.replace(START, " do not take part: "));
+          } else if (all.size() > 1 && why.startsWith(NOT_JOINED)) {
+            sentences.add(Figures.list(all, MAX_NAMED) + why.replaceFirst("has", " have"));
           } else {
             all.forEach(name -> sentences.add(name + " " + why));
           }

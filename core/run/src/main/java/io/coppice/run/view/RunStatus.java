@@ -1,9 +1,12 @@
 package io.coppice.run.view;
 
+import static io.coppice.run.view.Absence.MAX_NAMED;
+
 import io.coppice.common.Figures;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.EventText;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AgentExcluded;
@@ -15,6 +18,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -40,15 +44,20 @@ public record RunStatus(
     String next,
     SortedMap<String, String> versions) {
 
-  private static final int MAX_NAMED = 12;
+  private static final int MAX_REASONS = 3;
   private static final Duration FIRST_ROUND = Duration.ofSeconds(30);
   private static final Duration TIME_TO_JOIN = Duration.ofMinutes(1);
 
   /** What the run is doing, and who is missing, as one line. */
   @Override
   public String toString() {
+    List<String> parts = new ArrayList<>(List.of("The run " + doing));
     List<String> reasons = Absence.sentences(missing);
-    return "The run " + doing + (reasons.isEmpty() ? "" : "; " + Figures.list(reasons, 2));
+    parts.addAll(reasons.subList(0, Math.min(reasons.size(), MAX_REASONS)));
+    if (reasons.size() > MAX_REASONS) {
+      parts.add("'coppice run status' names the others");
+    }
+    return String.join("; ", parts);
   }
 
   /** The status as a line of progress. It names nobody as missing who may still be starting. */
@@ -123,24 +132,19 @@ public record RunStatus(
     if (run.finished().isEmpty()) {
       missing.putAll(run.troubles());
       List<String> unjoined = neededAgents(run);
-      unjoined.forEach(agent -> missing.put(agent, "has not joined"));
+      unjoined.forEach(agent -> missing.put(agent, Absence.NOT_JOINED));
       // Nobody can join before the aggregator runs.
       if (run.standing() != RunView.Standing.DEFINED) {
         List<String> away = run.run().partnersWithout(run.agents());
         for (String keeper : run.missingKeepers()) {
-          missing.put(keeper, "has not joined" + (away.contains(keeper) ? "" : " as a keeper"));
+          missing.put(keeper, Absence.NOT_JOINED + (away.contains(keeper) ? "" : " as a keeper"));
         }
       }
       run.silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
       run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
-      // A partner's agent and keeper often have the same reason.
-      for (String agent : run.run().isPrivate() ? unjoined : List.<String>of()) {
-        if (run.run().partnersOf(List.of(agent)).stream()
-            .anyMatch(partner -> missing.get(agent).equals(missing.get(partner)))) {
-          missing.remove(agent);
-        }
-      }
+      (run.run().isPrivate() ? unjoined : List.<String>of())
+          .forEach(agent -> namePartner(run.run(), agent, missing));
       for (AgentExcluded event : run.excluded().values()) {
         String by = EventText.by(event.getIssuer(), event.getReason());
         missing.put(
@@ -148,6 +152,22 @@ public record RunStatus(
       }
     }
     return missing;
+  }
+
+  /**
+   * Names a partner once, instead of both its agent and its keeper, unless their reasons differ.
+   */
+  private static void namePartner(TrainingPlan run, String agent, Map<String, String> missing) {
+    String why = missing.get(agent);
+    for (String partner : run.partnersOf(List.of(agent))) {
+      String ofKeeper = missing.get(partner);
+      boolean isOnlyAgent =
+          agent.equals(Voucher.agentOf(partner)) && !run.keepers().contains(partner);
+      if (why.equals(ofKeeper) || isOnlyAgent) {
+        missing.remove(agent);
+        missing.put(partner, why);
+      }
+    }
   }
 
   /**

@@ -1007,6 +1007,51 @@ public final class RunView implements AutoCloseable {
         .max(BY_SCORE);
   }
 
+  /**
+   * Says why the round with the highest test score is not the {@link #bestRound}. Empty if it is,
+   * or if the two scores look the same.
+   */
+  public Optional<String> whyNotHighest() {
+    MetricsSummary chosen = bestRound().flatMap(RoundProgress::verdict).orElse(null);
+    return testedRounds().stream()
+        .max(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE))
+        .filter(top -> chosen != null && top.verdict().get().score() - chosen.score() >= 1e-4)
+        .map(
+            top ->
+                "Round %d had %s %s, but %s."
+                    .formatted(
+                        top.round(),
+                        chosen.scoreName(),
+                        Figures.decimals(top.verdict().get().score(), 4),
+                        objection(top, chosen)));
+  }
+
+  /** The rule of {@link #bestRound} that has passed over a round. */
+  private String objection(RoundProgress top, MetricsSummary chosen) {
+    if (isChosenByValidation()) {
+      return "the partners' held-out rows choose the round, and the test data do not";
+    }
+    if (eligibleRounds().stream().noneMatch(round -> round.round() == top.round())) {
+      return "its model still had probes (weights on trial), so it was larger";
+    }
+    if (chosen.round() >= run.trainingRounds()) {
+      return "only the last model is validated and calibrated";
+    }
+    if (!isAsTested(top)) {
+      return "its model was pruned right after that test";
+    }
+    if (!isSmall(top.mask())) {
+      return "its model was larger (density %s), and %s"
+          .formatted(
+              Figures.decimals(top.mask().density(), 4),
+              cutsToSizeLimit() ? "over the size limit" : "not clearly better");
+    }
+    if (chosen.round() < 0) {
+      return "it was not clearly better than the starting model";
+    }
+    return "its accuracy was only " + Figures.decimals(top.verdict().orElseThrow().accuracy(), 4);
+  }
+
   /** The round whose model commands use by default: the best one, or else the last. */
   public int resultRound() {
     return bestRound().map(RoundProgress::round).orElse(lastClosedRound());
