@@ -82,8 +82,8 @@ public final class LocalDataSource implements PartnerData {
   private final Set<Diagnostic> told = new HashSet<>();
 
   /**
-   * Whether {@code people: none} in data.yaml (the rows describe no people) needs the owner's
-   * confirmation before training without differential privacy.
+   * Whether the owner must confirm the kind of its data, and {@code people: none} in data.yaml (the
+   * rows describe no people).
    */
   private boolean asksOwner;
 
@@ -243,6 +243,7 @@ public final class LocalDataSource implements PartnerData {
               + " sum could show them.%s",
           path, usable.people(), MIN, usable.aboutPeople());
     }
+    home.noteData(data);
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
         data.kind().hasColumnNames() ? " with " + Figures.count(data.channels(), "column") : "";
@@ -268,11 +269,12 @@ public final class LocalDataSource implements PartnerData {
   private static void tellWaiting(String run, Dataset chosen, Dataset all, Notifier say) {
     if (chosen.size() < all.size()) {
       say.info(
-          "%s uses %d of your %d samples. The rest are held back until at least %d people change at once%s, because comparing sums could otherwise reveal one of them.",
+          "%s uses %d of your %d samples. The rest are held back until at least %d %s change at once%s, because comparing sums could otherwise reveal one of them.",
           run,
           chosen.size(),
           all.size(),
           MIN,
+          RareValueSuppression.counted(all),
           all.kind() == DataKind.IMAGES
               ? " (five per class, if only the last layer is trained)"
               : "");
@@ -563,11 +565,14 @@ public final class LocalDataSource implements PartnerData {
   }
 
   private void checkUsable(TrainingPlan run, Dataset data) {
-
+    if (asksOwner && !home.covers(data.kind())) {
+      throw new DataFormatException(
+          "Your consent was for another kind of data. To extend it, run 'coppice join' in a terminal.");
+    }
     if (asksOwner
         && data.grouping().describesNoPeople()
         && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
-        && !home.answer(PartnerHome.NO_PEOPLE).orElse(false)) {
+        && !home.describesNoPeople()) {
       throw new DataFormatException(
           "data.yaml says 'people: none', which needs your consent. To give it, run 'coppice join' in a terminal.");
     }

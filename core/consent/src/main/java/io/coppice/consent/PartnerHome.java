@@ -19,6 +19,8 @@ import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.data.DataKind;
+import io.coppice.data.Dataset;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
@@ -95,6 +97,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * confirmation is pending.
    */
   public static final String NO_PEOPLE = "no-people.json";
+
+  /** The file with the kind of the data, as they were last read. */
+  private static final String DATA_KIND = "data-kind.json";
+
+  /** The file with the kind of data for which the owner has given its general consent. */
+  private static final String AGREED_KIND = "agreed-kind.json";
 
   /** The file with the answer on whether runs need differential privacy. */
   private static final String NOISE = "noise.json";
@@ -387,10 +395,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /**
    * Returns whether the owner requires differential privacy. Only owners of tabular data are asked
-   * that.
+   * that. An owner who has confirmed {@link #NO_PEOPLE} need not answer, while that confirmation
+   * lasts.
    */
   public Need noise() {
     return storedNoise()
+        .map(need -> need == Need.UNANSWERED && describesNoPeople() ? Need.OPTIONAL : need)
         .orElseGet(
             () ->
                 storedLimit().filter(PrivacyBudget.Limit::always).isPresent()
@@ -410,11 +420,59 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     writeJson(NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
   }
 
+  /** Whether data.yaml says {@code people: none}, and the owner has confirmed that. */
+  public boolean describesNoPeople() {
+    return answer(NO_PEOPLE).orElse(false);
+  }
+
+  /**
+   * Opens the questions that newly read data raise. Call it before any run can use them. The
+   * questions are stored, so that the owner can answer from a process that reads no data.
+   */
+  void noteData(Dataset data) {
+    noteDeclaration(data.grouping().describesNoPeople());
+    if (data.kind().getsNoiseByDefault()) {
+      openNoiseQuestion();
+    }
+    if (!dataKind().equals(Optional.of(data.kind()))) {
+      writeJson(DATA_KIND, new Kind(Optional.of(data.kind())));
+    }
+  }
+
+  /** Like {@link #noteData}, for a partner that reads no data itself. */
+  public void noteNoData() {
+    noteDeclaration(false);
+    delete(DATA_KIND);
+  }
+
+  /** The kind of the data as they were last read; empty if the owner's own code reads them. */
+  public Optional<DataKind> dataKind() {
+    return read(DATA_KIND, Kind.class).flatMap(Kind::kind);
+  }
+
+  /**
+   * Whether the owner's consent covers what runs publish about such data. Columns add histograms,
+   * and tables also validation. A consent without a stored kind has named both.
+   */
+  public boolean covers(DataKind kind) {
+    return !kind.hasColumnNames()
+        || read(AGREED_KIND, Kind.class)
+            .map(agreed -> agreed.kind.filter(k -> k == kind || k == DataKind.TABLE).isPresent())
+            .orElse(true);
+  }
+
+  /** Stores the kind of data that the owner's consent is about; empty for its own code's data. */
+  public void cover(Optional<DataKind> kind) {
+    writeJson(AGREED_KIND, new Kind(kind));
+  }
+
+  private record Kind(Optional<DataKind> kind) {}
+
   /**
    * Marks the question about differential privacy as pending, unless it is answered. Until the
    * owner answers, differential privacy is required.
    */
-  public void openNoiseQuestion() {
+  void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
       writeJson(NOISE, new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
     }
@@ -424,7 +482,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * Marks {@link #NO_PEOPLE} as pending when data.yaml first declares {@code people: none}. It
    * clears the answer when that declaration is removed.
    */
-  public void noteDeclaration(boolean describesNoPeople) {
+  private void noteDeclaration(boolean describesNoPeople) {
     if (describesNoPeople != answer(NO_PEOPLE).isPresent()) {
       write(NO_PEOPLE, describesNoPeople ? JSON.valueToTree(new Answer(false)) + "\n" : "");
     }

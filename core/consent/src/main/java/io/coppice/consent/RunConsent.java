@@ -4,6 +4,7 @@ import io.coppice.planner.Recipe;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import java.time.LocalDate;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -307,13 +308,39 @@ public record RunConsent(Map<String, Entry> entries) {
         .orElse(List.of());
   }
 
-  /** Returns the settings that the question about a run names, as texts for the owner. */
-  public List<String> unusualSettings(TrainingPlan run) {
-    return entry(run)
-        .map(
-            entry ->
-                run.hasDifferentialPrivacy() ? entry.timingRisks : Recipe.texts(entry.deviations))
-        .orElse(List.of());
+  /**
+   * A setting of a run without differential privacy that is not the default.
+   *
+   * @param before the value in the run that this one follows, or else the default
+   */
+  public record Change(String key, String before, String now) {}
+
+  /** Returns the non-default settings of a run without differential privacy. */
+  public List<Change> changedSettings(TrainingPlan run) {
+    if (run.hasDifferentialPrivacy()) {
+      return List.of();
+    }
+    Map<String, String> agreed =
+        entries.values().stream()
+            .filter(Entry::isAllowed)
+            .filter(
+                entry ->
+                    run.continuesFrom().filter(from -> from.getRun().equals(entry.run)).isPresent())
+            .findAny()
+            .map(Entry::deviations)
+            .orElse(Map.of());
+    List<Change> changes = new ArrayList<>();
+    Recipe.deviations(run)
+        .forEach(
+            (key, now) ->
+                changes.add(
+                    new Change(key, agreed.getOrDefault(key, Recipe.usual(run, key)), now)));
+    return changes;
+  }
+
+  /** Returns the keys of the settings that the question about a run's network names. */
+  public List<String> timingRisks(TrainingPlan run) {
+    return entry(run).map(Entry::timingRisks).orElse(List.of());
   }
 
   /** Returns the limit for epsilon that a run needs; empty unless it exceeds the budget. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
@@ -201,7 +202,6 @@ class LocalDataSourceTest {
     clinic.options("window: 8\npeople: none" + (machines < 10 ? "\ntogether: machine" : ""));
     LocalDataSource data = start();
     TrainingPlan run = run(data);
-    home.noteDeclaration(true);
     assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
     home.remember(PartnerHome.NO_PEOPLE, true);
     Dataset used = data.samplesFor(run).preprocess(run).train();
@@ -210,8 +210,19 @@ class LocalDataSourceTest {
     // Noise still protects whole machines, because one more row shifts all later windows.
     assertThat(data.newest().records().length).isEqualTo(machines);
 
-    home.noteDeclaration(false);
+    home.noteNoData();
     assertThat(home.answer(PartnerHome.NO_PEOPLE)).isEmpty();
+  }
+
+  @Test
+  void noRunGetsATableUnderAConsentForPhotos() throws IOException {
+    export(STAYS, 300, LocalDataSourceTest::stay);
+    home.cover(Optional.of(DataKind.IMAGES));
+    LocalDataSource data = start();
+    TrainingPlan run = run(data);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("another kind of data");
+    home.cover(Optional.of(DataKind.TABLE));
+    assertThat(data.samplesFor(run).train().size()).isEqualTo(300);
   }
 
   @Test

@@ -100,6 +100,7 @@ class PreprocessingConsentTest {
   private Site partner(String name, List<String> rows) throws IOException {
     Files.createDirectories(home(name).directory());
     home(name).rememberLimit("8");
+    home(name).rememberNoise(false);
     home(name).remember(PartnerHome.ANY_RECIPE, true); // RunConsentTest covers those questions
     Path file =
         Files.write(

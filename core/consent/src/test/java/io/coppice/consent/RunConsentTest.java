@@ -9,6 +9,7 @@ import static io.coppice.consent.RunConsent.Concern.WEIGHTS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.planner.Recipe;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
@@ -69,6 +70,28 @@ class RunConsentTest {
   }
 
   @Test
+  void aQuestionNamesWhatHasChangedAndOnlyItsRisks() {
+    clinic.home.rememberNoise(false);
+    TrainingPlan first = clinic.run("first", "rounds=36");
+    assertThat(question(first)).containsExactly(SETTINGS);
+    assertThat(clinic.consent().state().runs().changedSettings(first))
+        .containsExactly(new RunConsent.Change("rounds", "30 or 50", "36"));
+    assertThat(Recipe.risks(first)).isEmpty();
+    agree(first);
+
+    TrainingPlan next =
+        clinic.next("next", first, "rounds=90", "training.batch=500", "training.local-steps=1");
+    assertThat(clinic.consent().state().runs().changedSettings(next))
+        .contains(
+            new RunConsent.Change("rounds", "36", "90"),
+            new RunConsent.Change("training.batch", "10, 20, 50 or 100", "500"));
+    assertThat(Recipe.risks(next))
+        .containsExactly(Recipe.Risk.LARGE_BATCH, Recipe.Risk.FEW_STEPS, Recipe.Risk.LONG_TRAINING);
+    assertThat(Recipe.risks(clinic.run("wide", "model.width=128")))
+        .containsExactly(Recipe.Risk.OTHER_NETWORK);
+  }
+
+  @Test
   void aDemandForNoiseSurvivesANewLimit(@TempDir Path directory) {
     PartnerHome home = new PartnerHome("a", directory);
     home.rememberLimit("8 always");
@@ -98,8 +121,10 @@ class RunConsentTest {
     String[] settings = text.split(" ");
     TrainingPlan probe = clinic.run("probe", settings);
     assertThat(question(probe)).containsExactly(SETTINGS);
-    assertThat(clinic.consent().state().runs().unusualSettings(probe))
-        .contains(settings[0].replace('=', ' '));
+    assertThat(clinic.consent().state().runs().changedSettings(probe))
+        .noneMatch(change -> change.before().equals(change.now()))
+        .extracting(change -> change.key() + "=" + change.now())
+        .contains(settings[0]);
 
     clinic.consent().rememberRun(probe, false);
     assertThat(clinic.decide(probe).objection().orElseThrow().reason())

@@ -47,6 +47,11 @@ public enum DataKind {
     };
   }
 
+  /** What readers of sums may reconstruct, as a plural noun. */
+  public String exposed() {
+    return hasColumnNames() ? "rows" : noun();
+  }
+
   /** The plural noun for the samples in messages. */
   public String noun() {
     return this == IMAGES ? "images" : "samples";

@@ -80,7 +80,8 @@ public final class RareValueSuppression {
         merged.noting(notes.list()),
         persons,
         bounds -> bounds,
-        "were clipped for privacy, because fewer than five people have such high or low values");
+        "were clipped for privacy, because fewer than five %s have such high or low values"
+            .formatted(counted(data)));
   }
 
   /**
@@ -167,7 +168,11 @@ public final class RareValueSuppression {
         IntStream others = IntStream.range(0, data.size()).filter(i -> !covered.get(i));
         if (covered.cardinality() < data.size() && areFew(others, data::person)) {
           return data.where(covered::get)
-              .counting(data, ", because one-hot columns would single out fewer than five people.");
+              .counting(
+                  data,
+                  ", because one-hot columns would single out fewer than five "
+                      + counted(data)
+                      + ".");
         }
       }
     }
@@ -178,7 +183,14 @@ public final class RareValueSuppression {
     Set<String> rare = data.target().isPresent() ? Set.of() : rareClasses(data, data::person);
     String names = DataSpec.listed(List.copyOf(rare));
     return data.where(i -> !rare.contains(data.className(i)))
-        .counting(data, ", because fewer than five people have their class: " + names + ".");
+        .counting(
+            data,
+            ", because fewer than five %s have their class: %s.".formatted(counted(data), names));
+  }
+
+  /** What the rules of privacy count in these data, as a plural noun. */
+  public static String counted(Dataset data) {
+    return data.grouping().describesNoPeople() ? "samples" : "people";
   }
 
   /** The classes that one to four people have. */

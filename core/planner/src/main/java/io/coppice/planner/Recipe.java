@@ -8,7 +8,9 @@ import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.RANGE;
 import static io.coppice.run.settings.Settings.ROUNDS;
+import static java.util.stream.Collectors.joining;
 
+import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
@@ -24,6 +26,7 @@ import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +49,17 @@ public final class Recipe {
               TableFedAvg.MAX_LEARNING_RATE,
               TrainingDefaults.DEFAULT_ROUNDS);
 
+  private static final String RAMPS = "data.columns.ramps";
+
+  /** A deviation with which our attacks learned more from the sums (docs/privacy.md). */
+  public enum Risk {
+    /** The network is wider than the default, or is another one, which may be wider. */
+    OTHER_NETWORK,
+    LARGE_BATCH,
+    FEW_STEPS,
+    LONG_TRAINING
+  }
+
   private Recipe() {}
 
   /**
@@ -61,7 +75,7 @@ public final class Recipe {
     Map<String, String> found = new LinkedHashMap<>();
     for (Setting<?> setting : Settings.STORED) {
       Optional<String> value = setting.text(definition);
-      if (value.isPresent() && includes(setting) && !isDefault(run, setting, chosen)) {
+      if (value.isPresent() && includes(setting) && !usual(run, setting, chosen).isMet()) {
         found.put(setting.key(), value.get());
       }
     }
@@ -71,6 +85,32 @@ public final class Recipe {
     }
     found.putAll(fineRamps(run.dataSpec()));
     return found;
+  }
+
+  /** Returns the risks of a run's deviations; none for a run with differential privacy. */
+  public static List<Risk> risks(TrainingPlan run) {
+    Set<String> keys = run.hasDifferentialPrivacy() ? Set.of() : deviations(run).keySet();
+    List<Risk> risks = new ArrayList<>();
+    if (keys.contains(NETWORK.key()) || keys.contains(Settings.WIDTH.key())) {
+      risks.add(Risk.OTHER_NETWORK);
+    }
+    if (!keys.isEmpty()) {
+      risks.addAll(TrainingDefaults.risks(run));
+    }
+    return risks;
+  }
+
+  /**
+   * Describes the default of a deviating setting for the owner, such as {@code 30 or 50}.
+   *
+   * @param key one of {@link #deviations}
+   */
+  public static String usual(TrainingPlan run, String key) {
+    return Settings.STORED.stream()
+        .filter(setting -> setting.key().equals(key))
+        .findAny()
+        .map(setting -> usual(run, setting, choices(run)).text())
+        .orElse(key.equals(RAMPS) ? "fewer" : "nothing");
   }
 
   /** Returns each deviation as a text for the owner, such as {@code training.batch 5000}. */
@@ -95,7 +135,7 @@ public final class Recipe {
     // Allow twice the usual number of bins, because the default encoding adds bin edges at frequent
     // values.
     return most > 0 && most > 2 * PiecewiseLinearEncoding.mostRamps(Long.MAX_VALUE, ramps.length)
-        ? Map.of("data.columns.ramps", String.valueOf(most))
+        ? Map.of(RAMPS, String.valueOf(most))
         : Map.of();
   }
 
@@ -106,8 +146,10 @@ public final class Recipe {
   private static List<Choice<?>> choices(TrainingPlan run) {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
-    Stream.of("fedavg", TrainingPlan.TABLE_ALGORITHM, "solve")
-        .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
+    choices.add(new Choice<>(ALGORITHM, "fedavg", ""));
+    // Only the owners of tables have agreed to validation.
+    boolean isTable = run.dataKind() == DataKind.TABLE;
+    choices.add(new Choice<>(ALGORITHM, isTable ? TrainingPlan.TABLE_ALGORITHM : "solve", ""));
     boolean isDenseTable = run.validatesEachRound() && run.prunesNothing();
     if (run.continuesFrom().isPresent() || isDenseTable || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
@@ -122,28 +164,63 @@ public final class Recipe {
     return choices;
   }
 
-  private static boolean isDefault(TrainingPlan run, Setting<?> setting, List<Choice<?>> choices) {
+  /**
+   * The values of a setting that need no approval.
+   *
+   * @param isMet whether the run has one of them
+   */
+  record Usual(String text, boolean isMet) {
 
-    if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(run.definition())) {
-      return true; // owners approve an imported network by its weights instead
+    static final Usual ANY = new Usual("any value", true);
+
+    static Usual oneOf(Collection<?> values, Object value) {
+      String text = values.stream().map(String::valueOf).distinct().collect(joining(", "));
+      return new Usual(text.replaceFirst("(.*), ", "$1 or "), values.contains(value));
+    }
+
+    static Usual atMost(Number limit, Number value) {
+      return new Usual("at most " + limit, value.doubleValue() <= limit.doubleValue());
+    }
+
+    static <T> Usual byDefault(Setting<T> setting, TrainingRun run) {
+      return new Usual(
+          Optional.ofNullable(Defaults.of(setting, run))
+              .map(setting.type().writer())
+              .orElse("unset"),
+          !Defaults.isChanged(setting, run));
+    }
+
+    Usual or(Usual other) {
+      boolean isNamed = List.of(text.split(",? ")).contains(other.text);
+      return new Usual(isNamed ? text : text + ", or " + other.text, isMet || other.isMet);
+    }
+  }
+
+  private static Usual usual(TrainingPlan run, Setting<?> setting, List<Choice<?>> choices) {
+    TrainingRun definition = run.definition();
+    if (setting.equals(NETWORK) && !ImportedNetwork.isBuiltIn(definition)) {
+      return Usual.ANY; // owners approve an imported network by its weights instead
     }
     if (setting.equals(Settings.MAX_PARAMETER_BYTES)) {
-      return true; // a smaller network reveals less
+      return Usual.ANY; // a smaller network reveals less
     }
     if (setting.equals(Settings.WIDTH)) {
-      return run.definition().getArchitecture().getWidth() <= Architecture.TABULAR_WIDTH;
+      return Usual.atMost(Architecture.TABULAR_WIDTH, definition.getArchitecture().getWidth());
     }
     if (setting.isIn("training") && run.algorithm().solvesHead()) {
-      return true; // a closed-form fit ignores these settings
+      return Usual.ANY; // a closed-form fit ignores these settings
     }
-    List<Choice<?>> chosen =
-        choices.stream().filter(choice -> choice.setting().equals(setting)).toList();
+    List<String> chosen =
+        choices.stream()
+            .filter(choice -> choice.setting().equals(setting))
+            .map(Choice::text)
+            .toList();
     if (!chosen.isEmpty()) {
-      return chosen.stream().anyMatch(choice -> choice.isIn(run.definition()));
+      return Usual.oneOf(chosen, setting.text(definition).orElse(""));
     }
     return run.algorithm().solvesHead()
-        ? !Defaults.isChanged(setting, run.definition())
-        : TrainingDefaults.mayChoose(run, setting);
+        ? Usual.byDefault(setting, definition)
+        : TrainingDefaults.usual(run, setting);
   }
 
   private static boolean includes(Setting<?> setting) {

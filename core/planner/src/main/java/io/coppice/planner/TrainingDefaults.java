@@ -22,6 +22,8 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
+import io.coppice.planner.Recipe.Risk;
+import io.coppice.planner.Recipe.Usual;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
@@ -34,6 +36,7 @@ import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -309,17 +312,20 @@ public final class TrainingDefaults {
   }
 
   /**
-   * Whether a setting's value could be a default for this kind of data, so that a data owner need
-   * not approve it. The defaults for all data sizes count, because an owner does not know how many
-   * rows the others have.
+   * The values of a setting that could be defaults for this kind of data, so that a data owner need
+   * not approve them. The defaults for all data sizes count, because an owner does not know how
+   * many rows the others have.
    */
-  static boolean mayChoose(TrainingPlan run, Setting<?> setting) {
+  static Usual usual(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
+    Usual fallback = Usual.byDefault(setting, definition);
     if (suitsLongRounds(definition) && setting.equals(ROUNDS)) {
-      return definition.getRounds() <= Settings.DEFAULT_ROUNDS;
+      return Usual.atMost(Settings.DEFAULT_ROUNDS, definition.getRounds());
     }
     if (suitsLongRounds(definition) && setting.equals(LOCAL_STEPS)) {
-      return hasDefaultSteps(definition) || !Defaults.isChanged(LOCAL_STEPS, definition);
+      return new Usual(
+          String.valueOf(stepsPerRound(definition)),
+          hasDefaultSteps(definition) || fallback.isMet());
     }
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();
@@ -330,25 +336,48 @@ public final class TrainingDefaults {
     // photos to a thin strip to pass it off as the default.
     boolean isStrip =
         areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
-    Map<Setting<?>, Boolean> isChosen =
+    String usualNetwork =
+        isStrip ? "lenet5" : network(isTable, input.get(0), input.get(1), input.get(2));
+    int steps = training.getLocalSteps();
+    int mostSteps = MAX_STEPS_PER_EPOCH * (isTable ? 2 : 1);
+    Map<Setting<?>, Usual> chosen =
         Map.of(
             ROUNDS,
-            List.of(SHORT_RUN, DEFAULT_ROUNDS).contains(definition.getRounds()),
+            Usual.oneOf(List.of(SHORT_RUN, DEFAULT_ROUNDS), definition.getRounds()),
             BATCH,
-            BATCH_SIZES.containsValue(training.getBatchSize()),
+            Usual.oneOf(BATCH_SIZES.values(), training.getBatchSize()),
             LOCAL_STEPS,
-            training.getLocalSteps() >= MIN_STEPS
-                && training.getLocalSteps() <= MAX_STEPS_PER_EPOCH * (isTable ? 2 : 1),
+            new Usual(MIN_STEPS + " to " + mostSteps, steps >= MIN_STEPS && steps <= mostSteps),
             WEIGHT_DECAY,
-            training.getWeightDecay() <= (isTable ? LARGEST_DECAY : 0),
+            isTable
+                ? Usual.atMost(LARGEST_DECAY, training.getWeightDecay())
+                : new Usual("0", training.getWeightDecay() <= 0),
             NETWORK,
-            !isStrip
-                && network
-                    .replace(Architecture.TINY, "lenet5")
-                    .equals(network(isTable, input.get(0), input.get(1), input.get(2))));
-    boolean isFallback = !Defaults.isChanged(setting, definition);
+            Usual.oneOf(List.of(usualNetwork), network.replace(Architecture.TINY, "lenet5")));
+    Usual own = chosen.getOrDefault(setting, fallback);
     // Large sets of images keep the general defaults.
-    return isChosen.getOrDefault(setting, isFallback) || (isFallback && areImages);
+    return areImages ? own.or(fallback) : own;
+  }
+
+  /** The risks of a run's batch, steps and rounds, if they lie outside all defaults. */
+  static List<Risk> risks(TrainingPlan run) {
+    TrainingRun definition = run.definition();
+    int steps = definition.getTraining().getLocalSteps();
+    boolean hasOtherSteps = !usual(run, LOCAL_STEPS).isMet();
+    boolean areImages = run.dataKind() == DataKind.IMAGES;
+    int fewestSteps = areImages ? Defaults.of(LOCAL_STEPS, definition) : MIN_STEPS;
+    int mostRounds = areImages ? Settings.DEFAULT_ROUNDS : DEFAULT_ROUNDS;
+    List<Risk> risks = new ArrayList<>();
+    if (definition.getTraining().getBatchSize() > BATCH_SIZES.lastEntry().getValue()) {
+      risks.add(Risk.LARGE_BATCH);
+    }
+    if (hasOtherSteps && steps < fewestSteps) {
+      risks.add(Risk.FEW_STEPS);
+    }
+    if ((hasOtherSteps && steps > fewestSteps) || definition.getRounds() > mostRounds) {
+      risks.add(Risk.LONG_TRAINING);
+    }
+    return risks;
   }
 
   /**

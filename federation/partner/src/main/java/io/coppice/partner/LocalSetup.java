@@ -79,26 +79,6 @@ record LocalSetup(
     return new LocalSetup(home, owner, consent, device, trainer, Optional.of(data), export);
   }
 
-  void openNoiseQuestion() {
-    if (data.flatMap(LocalDataSource::usable)
-        .filter(rows -> rows.kind().getsNoiseByDefault())
-        .isPresent()) {
-      home.openNoiseQuestion();
-    }
-  }
-
-  /**
-   * Notes whether data.yaml declares that the rows describe no people, which the owner must
-   * confirm. While the data are unreadable, an earlier confirmation is kept.
-   */
-  void noteDeclaration() {
-    if (data.isEmpty()) {
-      home.noteDeclaration(false);
-    }
-    data.flatMap(LocalDataSource::usable)
-        .ifPresent(rows -> home.noteDeclaration(rows.grouping().describesNoPeople()));
-  }
-
   private static boolean ownsProcess() {
     return System.getProperty("coppice.launcher") != null;
   }

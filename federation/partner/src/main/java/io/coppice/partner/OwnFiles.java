@@ -116,7 +116,6 @@ final class OwnFiles implements PartnerData {
     if (data.refreshForRun()) { // the next periodic check may be minutes away
       onNewData(List.of(run.id()));
     }
-    setup.openNoiseQuestion(); // needed if the data were unreadable at start-up
     MappingAdvice.onUnknownClasses(data.newest(), run.dataSpec())
         .ifPresent(
             advice ->

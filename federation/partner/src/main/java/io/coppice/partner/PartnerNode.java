@@ -130,7 +130,11 @@ public final class PartnerNode implements AutoCloseable {
    *     signature on its agent's key
    */
   private record Connection(
-      EventLog log, Supplier<EventLog> reconnect, NoiseTermsReporter terms, Questions questions) {}
+      EventLog log,
+      Supplier<EventLog> reconnect,
+      NoiseTermsReporter terms,
+      Questions questions,
+      DataQuestions aboutData) {}
 
   /**
    * Prepares a {@link PartnerNode}. Settings described as "remembered" are stored in the partner's
@@ -329,7 +333,7 @@ public final class PartnerNode implements AutoCloseable {
         rememberAnswers();
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
-        boolean wasOpen = Questions.askNoise(home, approver, say);
+        boolean wasOpen = new DataQuestions(home, approver, say).ask();
         return new Questions(home, log, approver, say).askAbout(TrainingPlans.all(log)) || wasOpen;
       }
       try (PartnerNode node = open()) {
@@ -367,14 +371,14 @@ public final class PartnerNode implements AutoCloseable {
       try {
         rememberAnswers();
         LocalSetup setup = prepare();
-        setup.openNoiseQuestion();
-        Questions.askNoise(home, approver, setup.owner()::mention);
+        DataQuestions aboutData = new DataQuestions(home, approver, setup.owner()::mention);
+        aboutData.ask();
         if (trainer.filter(Trainer::hasOwnLoop).isPresent()
             && setup.consent().state().terms().requiresNoise()) {
           throw UserError.badInput(
               "You require differential privacy, which your own loop cannot give: pass loss= instead of train=.");
         }
-        Connection relay = connect(setup, member);
+        Connection relay = connect(setup, member, aboutData);
         askForConsent(setup, relay.questions());
         return new PartnerNode(lock, setup, relay);
       } catch (InterruptedException | RuntimeException e) {
@@ -386,18 +390,21 @@ public final class PartnerNode implements AutoCloseable {
     private LocalSetup prepare() throws InterruptedException {
       OwnerMessages owner = new OwnerMessages(home, listener);
       LocalSetup setup = LocalSetup.of(home, owner, trainer, allowsOpenRuns);
-      return trainer.isPresent() || isKeeperOnly()
-          ? setup
-          : setup.withData(data, export.map(source -> new DailyExport(source, owner)));
+      if (trainer.isPresent() || isKeeperOnly()) {
+        home.noteNoData();
+        return setup;
+      }
+      return setup.withData(data, export.map(source -> new DailyExport(source, owner)));
     }
 
-    private Connection connect(LocalSetup setup, Membership member) throws InterruptedException {
+    private Connection connect(LocalSetup setup, Membership member, DataQuestions aboutData)
+        throws InterruptedException {
       Supplier<EventLog> connection = () -> home.connect(invitation, member);
       EventLog log = awaitRelay(connection, setup.owner()).sharingLedger();
       NoiseTermsReporter terms = new NoiseTermsReporter(home, setup.consent(), log, setup.data());
       terms.reportIfChanged(Set.of());
       Questions questions = new Questions(home, log, approver, setup.owner()::mention);
-      return new Connection(log, connection, terms, questions);
+      return new Connection(log, connection, terms, questions, aboutData);
     }
 
     private static EventLog awaitRelay(Supplier<EventLog> connection, OwnerMessages owner)
@@ -417,7 +424,6 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     private void askForConsent(LocalSetup setup, Questions questions) throws InterruptedException {
-      setup.noteDeclaration();
       questions.askFirst(allowsOpenRuns, trainer.isPresent());
       quorum.ifPresent(setup.consent()::limitQuorum); // a first start knows its partners only now
       quorum
@@ -558,10 +564,14 @@ public final class PartnerNode implements AutoCloseable {
     }
   }
 
-  private record Answers(ConsentPolicy.Answers consent, Optional<Boolean> describesNoPeople) {}
+  private record Answers(
+      ConsentPolicy.Answers consent, boolean describesNoPeople, boolean coversData) {}
 
   private Answers answers() {
-    return new Answers(consent.answers(), home.answer(PartnerHome.NO_PEOPLE));
+    return new Answers(
+        consent.answers(),
+        home.describesNoPeople(),
+        home.dataKind().stream().allMatch(home::covers));
   }
 
   private Set<PartnerEvent> situation() {
@@ -605,8 +615,7 @@ public final class PartnerNode implements AutoCloseable {
       Set<String> openRuns,
       Set<String> refusedByKeeper,
       ConsentState consent,
-      Set<ConsentPolicy.RaisedQuestion> raised,
-      Optional<Boolean> describesNoPeople) {}
+      Set<ConsentPolicy.RaisedQuestion> raised) {}
 
   /**
    * Asks the owner new consent questions. Finding them takes several requests to the relay, so it
@@ -625,6 +634,7 @@ public final class PartnerNode implements AutoCloseable {
 
     @Override
     public void run() {
+      relay.aboutData().ask();
       try {
         Set<String> open = openRuns();
         long news = RelayTransport.of(log.cluster()).news();
@@ -632,15 +642,13 @@ public final class PartnerNode implements AutoCloseable {
           invited = relay.questions().invited();
           invitedAt = news;
         }
-        setup.noteDeclaration();
         QuestionCauses now =
             new QuestionCauses(
                 invited,
                 open,
                 open.stream().filter(keeper::refuses).collect(Collectors.toSet()),
                 consent.state(),
-                consent.raisedQuestions(),
-                home.answer(PartnerHome.NO_PEOPLE));
+                consent.raisedQuestions());
         if (!now.equals(askedAbout)) {
           relay
               .questions()

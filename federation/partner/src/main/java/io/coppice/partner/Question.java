@@ -1,6 +1,8 @@
 package io.coppice.partner;
 
 import io.coppice.consent.RunConsent;
+import io.coppice.data.DataKind;
+import io.coppice.planner.Recipe.Risk;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -30,22 +32,30 @@ public sealed interface Question {
 
   /**
    * At the first start: does the owner agree to train with these partners, under secure
-   * aggregation? Unless it has its own {@code Trainer}, the owner also agrees to share summed
-   * validation metrics, and to the default training settings for tabular data.
+   * aggregation? For data with columns, that includes the answer to {@link Columns}.
    *
    * @param limit the maximum total epsilon of all runs; 0 if the owner will be asked at the first
    *     run with differential privacy
    * @param trustsOperator whether runs without differential privacy may have any settings and
    *     weights
-   * @param hasTrainer whether the owner's own code reads the data
+   * @param data the kind of the owner's data; empty if the owner's own code reads them
+   * @param describesNoPeople whether the owner has confirmed {@link NoPeople}
    */
   record Participation(
       List<String> partners,
       double limit,
       boolean requiresNoise,
       boolean trustsOperator,
-      boolean hasTrainer)
+      Optional<DataKind> data,
+      boolean describesNoPeople)
       implements Question {}
+
+  /**
+   * The owner has consented for other data, and now has a table or a time series. Does it agree to
+   * share noisy histograms of its columns? For a table, it also agrees to share summed validation
+   * metrics, and to the default training settings of tables.
+   */
+  record Columns(DataKind data) implements Question {}
 
   /**
    * After the owner has withdrawn consent: may runs use the data again, as the owner had agreed
@@ -64,8 +74,11 @@ public sealed interface Question {
    * Does the owner confirm that its rows describe no people? Its data.yaml says {@code people:
    * none}, but may have been copied from somebody else. Once confirmed, runs without differential
    * privacy may reveal the data of a single source, such as one machine's sensor readings.
+   *
+   * @param waivesNoise whether a yes also makes differential privacy optional while the declaration
+   *     stays, so that {@link Noise} is not asked
    */
-  record NoPeople() implements Question {}
+  record NoPeople(boolean waivesNoise) implements Question {}
 
   /**
    * At the first start with a custom {@code Trainer}: may the operator supply the initial weights,
@@ -80,14 +93,18 @@ public sealed interface Question {
    * @param isStatistics whether the run only collects noisy histograms to prepare such a training
    *     run. The consent then also covers one training run with the default settings
    * @param concerns the reasons why the run needs explicit consent
-   * @param settings the settings that differ from the defaults, such as {@code training.batch 5000}
+   * @param settings the settings that differ from the defaults
+   * @param risks the known ways in which those settings reveal more
+   * @param data the kind of the owner's data; empty if the owner's own code reads them
    * @param preprocessing the run's new preprocessing, if the owner is asked to approve that too
    */
   record Recipe(
       String run,
       boolean isStatistics,
       List<RunConsent.Concern> concerns,
-      List<String> settings,
+      List<RunConsent.Change> settings,
+      List<Risk> risks,
+      Optional<DataKind> data,
       Optional<Preprocessing> preprocessing)
       implements Question {}
 

@@ -14,13 +14,14 @@ import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.RunConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
+import io.coppice.data.DataKind;
 import io.coppice.partner.trainer.Trainer;
+import io.coppice.planner.Recipe;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.KeyWords;
-import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
@@ -47,9 +48,6 @@ final class Questions {
 
   private static final String KEPT =
       "The question is kept: to answer it, run 'coppice join' in a terminal. Other runs continue.";
-  private static final String NOISE_KEPT =
-      "You have not said whether runs need differential privacy, so they do. To answer, run"
-          + " 'coppice join' in a terminal, or add --noise required or --noise optional.";
   private static final String DECLINED =
       "You stay out of these runs. To be asked again, run 'coppice join' once more.";
 
@@ -84,32 +82,6 @@ final class Questions {
   }
 
   /**
-   * Asks the owner of tabular data once whether runs need differential privacy. It needs no
-   * connection, so a new partner has answered before the operator can start a run with it.
-   *
-   * @return whether the question was asked
-   */
-  static boolean askNoise(PartnerHome home, Approver approver, Consumer<String> say) {
-    if (home.noise() != NoiseTerms.Need.UNANSWERED) {
-      return false;
-    }
-    approver
-        .approve(new Question.Noise())
-        .ifPresentOrElse(home::rememberNoise, () -> say.accept(NOISE_KEPT));
-    return true;
-  }
-
-  /** Asks the owner to confirm that its rows describe no people, if its data.yaml says so. */
-  private void askNoPeople() {
-    if (home.answer(PartnerHome.NO_PEOPLE).equals(Optional.of(false))) {
-      askOnce(
-          List.of(PartnerHome.NO_PEOPLE),
-          new Question.NoPeople(),
-          yes -> home.remember(PartnerHome.NO_PEOPLE, yes));
-    }
-  }
-
-  /**
    * Waits for the other partners, and asks for the consent that a new partner must give before it
    * takes part. Questions that were settled at an earlier start are skipped.
    */
@@ -126,17 +98,18 @@ final class Questions {
       // it trusts the operator with them.
       boolean trusts = hasTrainer || terms.trustsRecipes();
       List<String> withData = names(Role.PARTNER.among(partners));
+      Optional<DataKind> kind = home.dataKind();
       Question question =
           Role.KEEPER_ONLY.includes(home.partner())
               ? new Question.Keeping(withData)
               : new Question.Participation(
-                  withData, limit(), terms.requiresNoise(), trusts, hasTrainer);
+                  withData, limit(), terms.requiresNoise(), trusts, kind, home.describesNoPeople());
       if (!isYes(question)) {
         throw UserError.failed("Without your consent, nothing happens. No data were sent.");
       }
       agree(partners, former);
+      home.cover(kind);
       home.remember(PartnerHome.CONSENT, true);
-      askNoPeople();
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       home.rememberTrust(isYes(new Question.OperatorWeights()));
@@ -218,7 +191,6 @@ final class Questions {
             }
           });
     }
-    askNoPeople();
     for (RunState state : unfinished(runs)) {
       TrainingPlan run = runs.get(runs.indexOf(state.run()));
       settle(run, new RunFacts.Review());
@@ -334,7 +306,7 @@ final class Questions {
         state.runs().concerns(run, state.terms()).contains(RunConsent.Concern.WEIGHTS);
     askOnce(
         List.of(Subject.NETWORK, run.digest()),
-        new Question.Network(run.id(), isUnverified, state.runs().unusualSettings(run)),
+        new Question.Network(run.id(), isUnverified, state.runs().timingRisks(run)),
         yes -> consent.rememberRun(run, yes));
   }
 
@@ -347,7 +319,9 @@ final class Questions {
             run.id(),
             run.countsRawValues(),
             state.runs().concerns(run, state.terms()),
-            state.runs().unusualSettings(run),
+            state.runs().changedSettings(run),
+            Recipe.risks(run),
+            home.dataKind(),
             showsPreprocessing ? Optional.of(preprocessing(run)) : Optional.empty()),
         yes -> consent.rememberRun(run, yes));
   }

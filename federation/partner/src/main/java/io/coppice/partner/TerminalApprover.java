@@ -2,6 +2,7 @@ package io.coppice.partner;
 
 import io.coppice.common.Shell;
 import io.coppice.consent.RunConsent;
+import io.coppice.data.DataKind;
 import io.coppice.data.Notation;
 import io.coppice.planner.Recipe;
 import io.coppice.protocol.Role;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -46,7 +48,8 @@ public final class TerminalApprover implements Approver {
           case Question.Participation first -> explain(first);
           case Question.Renewal _ -> explainRenewal();
           case Question.Noise _ -> explainNoise();
-          case Question.NoPeople _ -> explainNoPeople();
+          case Question.NoPeople machines -> explain(machines);
+          case Question.Columns columns -> explain(columns);
           case Question.Recipe run -> explain(run);
           case Question.Network network -> explain(network);
           case Question.Limit limit -> explain(limit);
@@ -112,7 +115,7 @@ public final class TerminalApprover implements Approver {
     return "Do runs need differential privacy?";
   }
 
-  private String explainNoPeople() {
+  private String explain(Question.NoPeople machines) {
     out.println(
         """
 
@@ -120,7 +123,45 @@ public final class TerminalApprover implements Approver {
         instead of 50 people. So their sums can reveal the readings and faults of a single machine,
         and when it was added or removed. Say no if a row can be traced to a person, such as a driver.\
         """);
+    if (machines.waivesNoise()) {
+      out.println(
+          """
+          After a yes, you do not require differential privacy, so the operator and the other partners
+          may be able to reconstruct rows. To require it anyway, add --noise required.\
+          """);
+    }
     return "Do your rows describe no people, and do you accept that?";
+  }
+
+  private String explain(Question.Columns columns) {
+    out.printf(
+        "%nYour consent was for another kind of data. With %s, this also leaves your machine:%n",
+        columns.data() == DataKind.TABLE ? "a table" : "a time series");
+    printDisclosures(columns.data());
+    if (columns.data() == DataKind.TABLE) {
+      out.printf("Without differential privacy, a table's defaults are %s.%n", Recipe.TABLE_LIMITS);
+    }
+    return "Do you agree?";
+  }
+
+  /** Prints what runs publish about such data, besides the sums of updates. */
+  private void printDisclosures(DataKind data) {
+    if (!data.hasColumnNames()) {
+      out.println("  * The operator can learn what is shown above about your labels.");
+      return;
+    }
+    out.println(
+        "  * Histograms of your columns, with noise. Only their sum over the partners can be read.");
+    if (data == DataKind.TABLE) {
+      out.println(
+          "  * Likewise the model's mean errors, also on a part of your rows that is held out for validation.");
+    }
+    out.println(
+        "  * The operator can learn the columns, classes and categories that are shown above.");
+  }
+
+  private static String samples(Optional<DataKind> data) {
+    return data.map(DataKind::exposed).orElse("samples");
   }
 
   private String explain(Question.Recipe run) {
@@ -131,8 +172,9 @@ public final class TerminalApprover implements Approver {
     for (RunConsent.Concern concern : run.concerns()) {
       out.println("  * " + sentence(concern, run));
     }
-    out.println(
-        "Without noise, the operator and the other partners may reconstruct rows or photos from the sums.");
+    out.printf(
+        "Without noise, the operator and the other partners may reconstruct %s from the sums.%n",
+        samples(run.data()));
     return run.isStatistics()
         ? "Do you agree to these statistics, and to one training with the default settings?"
         : "Do you agree to this run?";
@@ -147,10 +189,7 @@ public final class TerminalApprover implements Approver {
                   : "");
       case RECOUNT ->
           "It counts the same people again, outside your privacy budget. Each repeat weakens the noise of the histograms.";
-      case SETTINGS ->
-          "It differs from the default settings: "
-              + String.join(", ", run.settings())
-              + ".\n    With a wide network or a large batch, one sum can show most rows. Ask the operator why.";
+      case SETTINGS -> aboutSettings(run);
       case WEIGHTS ->
           "The operator supplies its initial weights. Crafted ones can make a sum show single samples.";
       case FRESH_START ->
@@ -158,6 +197,35 @@ public final class TerminalApprover implements Approver {
       case BURST ->
           "At least %d other runs have used the same data within %d days. Each one reveals more."
               .formatted(RunConsent.BURST_RUNS, RunConsent.BURST_DAYS);
+    };
+  }
+
+  private static String aboutSettings(Question.Recipe run) {
+    List<String> lines = new ArrayList<>(List.of("It changes these settings:"));
+    List<String> kept = new ArrayList<>();
+    for (RunConsent.Change change : run.settings()) {
+      if (change.before().equals(change.now())) {
+        kept.add(change.key() + " " + change.now());
+      } else {
+        lines.add(
+            "  %s is %s instead of %s".formatted(change.key(), change.now(), change.before()));
+      }
+    }
+    if (!kept.isEmpty()) {
+      lines.add("As in the earlier run, it also has %s.".formatted(names(kept)));
+    }
+    run.risks().forEach(risk -> lines.add(sentence(risk, samples(run.data()))));
+    lines.add("Settings can change how much the sums reveal, so ask the operator why.");
+    return String.join(System.lineSeparator() + "    ", lines);
+  }
+
+  private static String sentence(Recipe.Risk risk, String samples) {
+    return switch (risk) {
+      case OTHER_NETWORK -> "With a wide network, one sum can show most %s.".formatted(samples);
+      case LARGE_BATCH -> "With a large batch, one sum can show most %s.".formatted(samples);
+      case FEW_STEPS -> "With few steps per round, one sum can show most %s.".formatted(samples);
+      case LONG_TRAINING ->
+          "Longer training reveals more about which %s were used.".formatted(samples);
     };
   }
 
@@ -225,19 +293,12 @@ public final class TerminalApprover implements Approver {
             that only the sum over the partners can be read (secure aggregation).
         """,
         names(first.partners()));
-    if (!first.hasTrainer()) {
-      out.print(
-          """
-            * For a table, histograms of its numbers and classes, with noise, encrypted in the same way.
-            * Likewise the model's mean errors, also on a part of your rows that is held out for validation.
-            * The operator can learn the columns, classes and categories that are shown above.
-          """);
-    }
+    first.data().ifPresent(this::printDisclosures);
     out.println("  Your files stay here.");
     out.printf("%nWhich runs you join without being asked%n");
     out.println("  * With differential privacy: " + runsWithNoise(first.limit()));
     out.println("  * Without it: " + runsWithoutNoise(first));
-    if (!first.hasTrainer()) {
+    if (first.data().equals(Optional.of(DataKind.TABLE))) {
       // This consent also covers the default settings of runs without differential privacy. Show
       // them even to an owner who requires it, because that owner may make an exception later.
       out.printf(
@@ -246,16 +307,17 @@ public final class TerminalApprover implements Approver {
               : "    A table's defaults are %s.%n",
           Recipe.TABLE_LIMITS);
     }
-    out.print(
+    out.printf(
         """
 
         What can still be learned about your data
-          * If you join late or leave, comparing the sums reveals averages, such as your class shares.
+          * If you join late or leave, comparing the sums reveals averages, such as those of your labels.
           * If all other partners collude, they can subtract their updates from the sum, and see yours.
-          * Without differential privacy, sums may reveal whole rows or photos, and whether a person was
+          * Without differential privacy, sums may reveal whole %s, and whether a %s was
             in your data. Deleting a record later does not undo that.
 
-        """);
+        """,
+        samples(first.data()), first.describesNoPeople() ? "machine" : "person");
     return "Do you agree?";
   }
 

@@ -1,0 +1,103 @@
+package io.coppice.partner;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerHome;
+import io.coppice.data.DataKind;
+import io.coppice.protocol.relay.NoiseTerms.Need;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DataQuestionsTest {
+
+  private static final Question NO_PEOPLE = new Question.NoPeople(true);
+  private static final Question NOISE = new Question.Noise();
+
+  @TempDir private Path directory;
+  private PartnerHome home;
+
+  @BeforeEach
+  void createHome() throws IOException {
+    home = new PartnerHome("plant", Files.createDirectories(directory.resolve("plant")));
+  }
+
+  private void read(String options) throws IOException {
+    Files.writeString(directory.resolve("data.yaml"), options);
+    Stream<String> rows = IntStream.range(0, 400).mapToObj(i -> 37 * i % 101 + ".5," + i % 3 % 2);
+    Path table =
+        Files.write(directory.resolve("t.csv"), Stream.concat(Stream.of("x,label"), rows).toList());
+    var _ = new LocalDataSource(home, table, _ -> {});
+  }
+
+  /** Returns the questions of one start. After the given answers, nobody answers. */
+  private List<Question> ask(Boolean... answers) {
+    List<Question> asked = new ArrayList<>();
+    Approver owner =
+        question -> {
+          asked.add(question);
+          return Stream.of(answers).skip(asked.size() - 1).findFirst();
+        };
+    var questions = new DataQuestions(home, owner, _ -> {});
+    questions.ask();
+    assertThat(questions.ask()).as("a question is repeated").isFalse();
+    return asked;
+  }
+
+  @Test
+  void confirmingMachinesSkipsNoiseOnlyWhileTheDeclarationStays() throws IOException {
+    read("people: none");
+    assertThat(ask(true)).containsExactly(NO_PEOPLE);
+    assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
+    read("people: none");
+    assertThat(ask()).isEmpty();
+
+    read("");
+    assertThat(home.limit().orElseThrow().always()).as("before anybody is asked").isTrue();
+    assertThat(ask()).containsExactly(NOISE);
+
+    read("people: none");
+    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+    assertThat(ask(true)).containsExactly(NO_PEOPLE);
+  }
+
+  @Test
+  void onlyAYesSkipsNoise() throws IOException {
+    read("people: none");
+    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE);
+    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+    assertThat(ask(false, true)).containsExactly(NO_PEOPLE, NOISE);
+    assertThat(home.noise()).isEqualTo(Need.REQUIRED);
+  }
+
+  @Test
+  void aDemandForNoiseStays() throws IOException {
+    home.rememberNoise(true);
+    read("people: none");
+    assertThat(ask(true)).containsExactly(new Question.NoPeople(false));
+    assertThat(home.noise()).isEqualTo(Need.REQUIRED);
+  }
+
+  @Test
+  void aConsentForPhotosOrSeriesCoversNoTable() throws IOException {
+    home.cover(Optional.of(DataKind.IMAGES));
+    read("window: 4");
+    Question series = new Question.Columns(DataKind.WINDOWS);
+    assertThat(ask(true, false)).containsExactly(NOISE, series);
+    assertThat(ask(true)).containsExactly(series);
+
+    read("");
+    assertThat(ask(true)).containsExactly(new Question.Columns(DataKind.TABLE));
+    read("window: 4");
+    assertThat(ask()).isEmpty();
+  }
+}
