@@ -103,7 +103,7 @@ final class InviteCommand extends Subcommand {
         asKeepers
             ? "%nGive each file to a member whose machine stays online, and do not use it yourself. That member runs:%n  coppice join %s%n"
             : "%nGive each partner its file, and nobody else. The partner then runs:%n"
-                + "  coppice join %s --data PATIENTS.csv%n",
+                + "  coppice join %s --data YOUR-DATA%n",
         file(names.getFirst()));
   }
 

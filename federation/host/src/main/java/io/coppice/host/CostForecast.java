@@ -3,6 +3,7 @@ package io.coppice.host;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
+import io.coppice.protocol.Role;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
@@ -86,7 +87,7 @@ final class CostForecast {
             least.agent().total() < most.agent().total()
                 ? ", depending on how much is pruned"
                 : ""));
-    if (run.isPrivate()) {
+    if (run.keepers().stream().anyMatch(Role.PARTNER::includes)) {
       lines.add(traffic("A partner with a keeper", RunCosts::keeper));
     }
     lines.add(

@@ -433,7 +433,7 @@ public final class RunStarter {
   }
 
   private void tellOfNoNoise(TrainingPlan run) {
-    out.println(PrivacyGuarantee.WITHOUT_NOISE);
+    out.println(PrivacyGuarantee.withoutNoise(run));
     List<String> deviations = Recipe.texts(Recipe.deviations(run));
     if (coalition.isPresent() && !deviations.isEmpty()) {
       out.printf(

@@ -171,7 +171,7 @@ class DemoLogTest {
     assertThat(export.err()).isEmpty();
     assertThat(export.exitCode()).isZero();
     JsonNode manifest = JSON.readTree(bundle.resolve("manifest.json").toFile());
-    assertThat(export.out()).startsWith("Warning: " + bundle + " can reveal rows or images");
+    assertThat(export.out()).startsWith("Warning: " + bundle + " can reveal images");
     List<String> lines = export.out().lines().skip(1).toList();
     assertThat(lines.get(0))
         .startsWith("Run " + run + " is in " + bundle + ": " + manifest.get("files").size());

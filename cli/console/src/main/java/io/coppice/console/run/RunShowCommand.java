@@ -49,7 +49,8 @@ final class RunShowCommand extends Subcommand {
             ? "is open: everybody who reads the log can read every update"
             : "uses secure aggregation: nobody can read a single update",
         promise.isEmpty()
-            ? "It has no differential privacy, so readers of the log may rebuild rows or images."
+            ? "It has no differential privacy, so readers of the log may rebuild %s."
+                .formatted(TrainingPlan.dataKind(definition).exposed())
             : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
     for (Setting<?> setting : Settings.ALL) {

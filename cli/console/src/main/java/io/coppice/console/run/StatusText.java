@@ -73,7 +73,7 @@ public record StatusText(PrintWriter out) {
     SettingsText.summary(run.run()).forEach(out::println);
     run.protection().promise().forEach(out::println);
     if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
-      out.println(PrivacyGuarantee.WITHOUT_NOISE);
+      out.println(PrivacyGuarantee.withoutNoise(run.run()));
     }
     out.println();
     if (isVerbose) {

@@ -219,7 +219,7 @@ public record Demo(
     } else {
       say(
           "%s%s",
-          PrivacyGuarantee.WITHOUT_NOISE,
+          PrivacyGuarantee.withoutNoise(run),
           run.algorithm().solvesHead() ? "" : " --epsilon 8 adds it.");
       int unused = shares.stream().mapToInt(share -> unusedSamples(run, share)).sum();
       if (unused > 0) {

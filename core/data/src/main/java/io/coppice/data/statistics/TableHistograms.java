@@ -81,6 +81,14 @@ public final class TableHistograms {
   public record Result(
       Proposal proposal, long people, long rows, double noise, List<String> contradictions) {}
 
+  /**
+   * What the histograms have counted, as a plural noun. If each unit has one row, the units may be
+   * machines' readings instead of people.
+   */
+  public String counted(long people, long rows) {
+    return !trainsWithNoise && rows == people ? "rows" : "people";
+  }
+
   private final DataSpec asked;
 
   /** Like {@link #asked}, but each column of numbers is one input: its unscaled value. */
@@ -284,8 +292,9 @@ public final class TableHistograms {
     notes.warnIf(
         unknown > 4 * spread,
         "unknown-classes",
-        "About %,.0f people have no label, or a class that the schema lacks, so training skips them.",
-        unknown);
+        "About %,.0f %s have no label, or a class that the schema lacks, so training skips them.",
+        unknown,
+        counted(people, rows));
     DataSpec spec = asked.withColumns(found);
     DataSpec labelled =
         asked.target().isPresent()

@@ -1,6 +1,7 @@
 package io.coppice.run.policy;
 
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
@@ -27,7 +28,7 @@ public final class NoPruning implements MaskPolicy {
     if (run.startsSparse()) {
       return "The network starts sparse, and keeps that mask.";
     }
-    return run.continuesFrom().isPresent()
+    return run.continuesFrom().isPresent() || ImportedNetwork.density(run.definition()) < 1
         ? "Nothing more is pruned."
         : "The network is not pruned.";
   }

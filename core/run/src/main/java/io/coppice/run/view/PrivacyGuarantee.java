@@ -30,9 +30,10 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
   private static final int NAMED = 200;
 
   /** What a reader must know about a run that has only secure aggregation. */
-  public static final String WITHOUT_NOISE =
-      "Secure aggregation hides each partner's update, but this run has no differential privacy:"
-          + " readers of the log may rebuild rows or images from the sums.";
+  public static String withoutNoise(TrainingPlan run) {
+    return "Secure aggregation hides each partner's update, but this run has no differential privacy:"
+        + " readers of the log may rebuild %s from the sums.".formatted(run.dataKind().exposed());
+  }
 
   /**
    * Sums the privacy costs of a run and of the runs that it continues.
@@ -91,8 +92,9 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
         : Optional.of(
             Diagnostic.warning(
                 "bundle-reveals-data",
-                "%s can reveal rows or images of the training data, because the run has no differential privacy. Guard it like the data themselves.",
-                bundle));
+                "%s can reveal %s of the training data, because the run has no differential privacy. Guard it like the data themselves.",
+                bundle,
+                run.dataKind().exposed()));
   }
 
   /** The guarantee as sentences about the run; empty without differential privacy. */

@@ -61,7 +61,7 @@ public final class RunJson {
                     .promise()
                     .forEach(node.put("spent", spent).putArray("protection")::add));
     if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
-      node.put("withoutNoise", PrivacyGuarantee.WITHOUT_NOISE);
+      node.put("withoutNoise", PrivacyGuarantee.withoutNoise(run.run()));
     }
     if (run.mask().isPresent() && run.run().algorithm().trainsNetwork()) {
       node.put("density", run.mask().get().density());

@@ -95,6 +95,7 @@ public record TableInputs(
 
   @Override
   public Samples withoutRareValues(int[] samples, long[] persons, Notes notes) {
+    String counted = table.options().people().isPresent() ? "samples" : "people";
     List<List<int[]>> merged = new ArrayList<>(inputs);
     for (int f = 0; f < wanted.size(); f++) {
       if (wanted.get(f) instanceof Feature.Category category) {
@@ -117,14 +118,17 @@ public record TableInputs(
         }
         if (changed > 0) {
           notes.addItem(
-              "For privacy, categories of too few people are replaced by 'other' or by the most frequent one: %s.",
+              "For privacy, categories of too few "
+                  + counted
+                  + " are replaced by 'other' or by the most frequent one: %s.",
               category.name() + " (" + Figures.count(changed, "cell") + ")");
         }
       }
     }
     notes.addIf(
         wanted.stream().anyMatch(Feature.Number.class::isInstance),
-        "For privacy, numbers are rounded to values that at least five people share.");
+        "For privacy, numbers are rounded to values that at least five %s share.",
+        counted);
     return rounded(merged, samples, persons);
   }
 

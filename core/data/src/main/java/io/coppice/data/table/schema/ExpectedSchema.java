@@ -131,7 +131,7 @@ public final class ExpectedSchema {
         table.isPresent()
             ? "one of the columns below; 'label: COLUMN' in data.yaml says which"
             : shown("that of each sample", classes);
-    lines.put("label", List.of(label.map(this::shown).orElse(unnamed)));
+    lines.put("label", List.of(label.map(this::shownAsLabel).orElse(unnamed)));
     for (ExpectedKind kind : ExpectedKind.values()) {
       lines.put(
           kind.text(),
@@ -164,6 +164,13 @@ public final class ExpectedSchema {
   /** Whether the owner has declared a column of identifiers that are stable across exports. */
   public boolean hasIdentifier() {
     return data.grouping().identifier().isPresent();
+  }
+
+  private String shownAsLabel(Column column) {
+    List<String> frequent = words.get(column);
+    return data.target().isPresent() && !frequent.isEmpty()
+        ? "%s (a number, often %s)".formatted(column.name(), String.join(", ", frequent))
+        : shown(column);
   }
 
   private String shown(Column column) {

@@ -144,7 +144,10 @@ public final class Histograms extends SumAlgorithm {
   /** The amount of data that was counted, such as {@code about 1,200 people}. */
   public static String size(TrainingPlan run, TableHistograms.Result found) {
     return run.isPrivate()
-        ? "about %s people".formatted(Figures.count(found.people()))
+        ? "about %s %s"
+            .formatted(
+                Figures.count(found.people()),
+                histograms(run.definition()).counted(found.people(), found.rows()))
         : Figures.count(found.rows(), "row");
   }
 
