@@ -27,8 +27,8 @@ public final class HostServices implements AutoCloseable {
   /** The file in the directory to which commands send log lines. */
   public static final String LOG_FILE = "coppice.log";
 
-  /** Keeps the services' work over a restart: nobody else could take it. */
-  private static final Optional<String> MEMBER = Optional.of("demo");
+  /** Their name in {@code coppice workload}. With a name, they resume at once after a restart. */
+  private static final Optional<String> MEMBER = Optional.of("host");
 
   /** A disk is nearly full when a fifth of it is left, within these limits in bytes. */
   private static final long MIN_RESERVE = 100_000_000;
