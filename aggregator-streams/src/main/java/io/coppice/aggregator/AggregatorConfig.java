@@ -22,7 +22,7 @@ import org.apache.kafka.streams.StreamsConfig;
  * Settings of an aggregator instance. Instances with the same topic prefix share the work.
  *
  * @param stateDirectory directory of the state stores. It makes restarts quick; if it is lost, the
- *     state is restored from the log
+ *     state is restored from the log. Empty for stores in memory
  * @param commitInterval time between two commits, at least 1 ms. Output that agents or other tasks
  *     wait for is committed at once
  * @param standbyReplicas ready copies of the state on other instances
@@ -31,7 +31,7 @@ import org.apache.kafka.streams.StreamsConfig;
  */
 public record AggregatorConfig(
     ClusterConfig cluster,
-    Path stateDirectory,
+    Optional<Path> stateDirectory,
     int threads,
     Duration commitInterval,
     int standbyReplicas,
@@ -61,7 +61,8 @@ public record AggregatorConfig(
     Map<String, String> given = cluster.clientProperties();
     return new AggregatorConfig(
         cluster,
-        Path.of(given.getOrDefault(StreamsConfig.STATE_DIR_CONFIG, stateDirectory.toString())),
+        Optional.of(
+            Path.of(given.getOrDefault(StreamsConfig.STATE_DIR_CONFIG, stateDirectory.toString()))),
         // Each further thread adds its own fetches and transactions to every round.
         number(given, StreamsConfig.NUM_STREAM_THREADS_CONFIG, 1),
         Duration.ofMillis(

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.streams.StreamsConfig;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,6 +25,8 @@ import picocli.CommandLine.Option;
 /** {@code coppice aggregator}. */
 @Command(name = "aggregator", mixinStandardHelpOptions = true, sortOptions = false)
 public final class AggregatorProgram extends MicronautProgram {
+
+  private static final Logger LOG = LoggerFactory.getLogger(AggregatorProgram.class);
 
   @Option(names = "--instance-id", paramLabel = "ID")
   private String instanceId;
@@ -41,25 +45,38 @@ public final class AggregatorProgram extends MicronautProgram {
 
   @Mixin private TopicOptions topics;
 
-  private AggregatorConfig config;
+  private ClusterOptions cluster;
   private Sizing partitions;
+  private AggregatorService aggregator;
 
   @Override
   protected void prepare(ClusterOptions cluster) {
+    this.cluster = cluster;
+    var _ = config(cluster.config()); // reports a wrong option before the wait for the cluster
+  }
+
+  /**
+   * An aggregator that is added to {@code coppice host} keeps its state in memory. So several can
+   * start in one directory, and none keeps state that is newer than a restored log.
+   */
+  AggregatorConfig config(ClusterConfig reached) {
     AggregatorConfig file =
         UserError.reading(
             "--command-config",
-            () -> AggregatorConfig.of(cluster.config(), Path.of("state"), Optional.empty()));
+            () -> AggregatorConfig.of(reached, Path.of("state"), Optional.empty()));
     try {
-      config =
+      AggregatorConfig config =
           new AggregatorConfig(
               file.cluster(),
-              requireNonNullElse(stateDirectory, file.stateDirectory()),
+              cluster.isHosted()
+                  ? Optional.empty()
+                  : Optional.ofNullable(stateDirectory).or(file::stateDirectory),
               requireNonNullElse(threads, file.threads()),
               commitInterval == null ? file.commitInterval() : Duration.ofMillis(commitInterval),
               requireNonNullElse(standbyReplicas, file.standbyReplicas()),
               Optional.ofNullable(instanceId).or(file::instanceId));
       var _ = new StreamsConfig(AggregatorService.settings(config)); // refuses wrong values
+      return config;
     } catch (IllegalArgumentException | ConfigException e) {
       throw UserError.badInput(e, e.getMessage());
     }
@@ -69,16 +86,25 @@ public final class AggregatorProgram extends MicronautProgram {
   protected void checkTopics(ClusterOptions cluster) throws InterruptedException {
     TopicCatalogue catalogue =
         AggregatorConfig.topics(
-            config.cluster().topicPrefix(),
-            warning -> LoggerFactory.getLogger(AggregatorProgram.class).warn(warning.text()));
+            cluster.config().topicPrefix(), warning -> LOG.warn(warning.text()));
     partitions = cluster.createTopics(catalogue, topics.sizing());
   }
 
   @Override
   protected AggregatorService start(EventLog log, MeterRegistry meters) {
-    AggregatorService aggregator = new AggregatorService(config, partitions, log.serdes(), meters);
+    aggregator = new AggregatorService(config(log.cluster()), partitions, log.serdes(), meters);
     aggregator.showClients(meters);
     aggregator.start();
     return aggregator;
+  }
+
+  @Override
+  protected boolean mustReconnect(EventLog log) throws InterruptedException {
+    boolean isLost = cluster.isHosted() && cluster.hasLost(log);
+    if (isLost) {
+      LOG.warn("The host does not answer. This aggregator resumes once the host runs again.");
+      aggregator.abandon();
+    }
+    return isLost;
   }
 }

@@ -38,6 +38,7 @@ import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.CloseOptions.GroupMembershipOperation;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.ThreadMetadata;
 import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.slf4j.Logger;
@@ -45,6 +46,9 @@ import org.slf4j.LoggerFactory;
 
 /** An aggregator instance: the topology in Kafka Streams, with exactly-once processing. */
 public final class AggregatorService implements Service {
+
+  /** The name of the threads that {@link #abandon} ends. The log omits their errors. */
+  public static final String ABANDONED_THREAD = "abandoned";
 
   private static final Logger log = LoggerFactory.getLogger(AggregatorService.class);
 
@@ -145,7 +149,9 @@ public final class AggregatorService implements Service {
             () -> new KafkaHistory(cluster, admin, config.applicationId()),
             telemetry);
     try {
-      this.streams = new KafkaStreams(AggregatorTopology.build(new Topology(), setup), settings);
+      boolean isOnDisk = config.stateDirectory().isPresent();
+      this.streams =
+          new KafkaStreams(AggregatorTopology.build(new Topology(), setup, isOnDisk), settings);
     } catch (RuntimeException e) {
       admin.close(Duration.ZERO);
       throw e;
@@ -179,7 +185,9 @@ public final class AggregatorService implements Service {
     settings.putAll(config.cluster().kafka());
     settings.put(StreamsConfig.APPLICATION_ID_CONFIG, config.applicationId());
     settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
-    settings.put(StreamsConfig.STATE_DIR_CONFIG, config.stateDirectory().toString());
+    config
+        .stateDirectory()
+        .ifPresent(path -> settings.put(StreamsConfig.STATE_DIR_CONFIG, path.toString()));
     settings.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, config.threads());
     settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, config.commitInterval().toMillis());
     settings.put(StreamsConfig.NUM_STANDBY_REPLICAS_CONFIG, config.standbyReplicas());
@@ -275,6 +283,31 @@ public final class AggregatorService implements Service {
       log.warn("The aggregator has not stopped within {} s", CLOSE_TIMEOUT.toSeconds());
     }
     admin.close(Duration.ZERO);
+  }
+
+  /**
+   * Stops without a last commit, because the broker is gone for good. Kafka's producer would wait
+   * for it forever, so the stream threads are interrupted until they end.
+   */
+  void abandon() throws InterruptedException {
+    List<String> names =
+        streams.metadataForLocalThreads().stream().map(ThreadMetadata::threadName).toList();
+    List<Thread> threads = new ArrayList<>();
+    for (Thread thread : Thread.getAllStackTraces().keySet()) {
+      if (names.contains(thread.getName())) {
+        threads.add(thread);
+      }
+      if (names.stream().anyMatch(thread.getName()::contains)) { // includes their producers
+        thread.setName(ABANDONED_THREAD);
+      }
+    }
+    closing.countDown();
+    streams.close(Duration.ZERO);
+    for (Thread thread : threads) {
+      while (!thread.join(Duration.ofMillis(100))) {
+        thread.interrupt();
+      }
+    }
   }
 
   private StreamThreadExceptionResponse onFailure(Throwable error) {

@@ -51,8 +51,10 @@ public final class AggregatorTopology {
   /**
    * Adds both parts to an empty topology, and returns it. Run it with exactly-once processing, or
    * an update may count twice after a failure.
+   *
+   * @param isOnDisk false to keep the state stores in memory
    */
-  public static Topology build(Topology topology, TaskSetup setup) {
+  public static Topology build(Topology topology, TaskSetup setup, boolean isOnDisk) {
     Deserializer<byte[]> raw = new ByteArrayDeserializer();
     String prefix = setup.prefix();
     LogSerdes serdes = setup.serdes();
@@ -63,7 +65,7 @@ public final class AggregatorTopology {
             "shard-aggregator",
             () -> new ShardAggregator(setup, ShardAggregator.DEFAULT_ROOM),
             "shard-inputs")
-        .addStateStore(store(ShardAggregator.STORE), "shard-aggregator");
+        .addStateStore(store(ShardAggregator.STORE, isOnDisk), "shard-aggregator");
     Sinks shards = new Sinks(topology, prefix, "shard-aggregator");
     shards.add(ShardAggregator.AGGREGATES, Topic.AGGREGATES, serdes.aggregates, byShard());
     shards.add(ShardAggregator.IMPORTANCE, Topic.IMPORTANCE, serdes.aggregates, byShard());
@@ -76,7 +78,7 @@ public final class AggregatorTopology {
     topology
         .addSource("run-inputs", raw, raw, names(InputRecords.BY_RUN, prefix))
         .addProcessor("round-coordinator", () -> new RoundCoordinator(setup), "run-inputs")
-        .addStateStore(store(RoundCoordinator.STORE), "round-coordinator");
+        .addStateStore(store(RoundCoordinator.STORE, isOnDisk), "round-coordinator");
     Sinks rounds = new Sinks(topology, prefix, "round-coordinator");
     rounds.add(RoundCoordinator.ROUNDS, Topic.ROUNDS, serdes.rounds, null);
     rounds.add(RoundCoordinator.ROSTERS, Topic.ROSTERS, serdes.rounds, null);
@@ -91,10 +93,12 @@ public final class AggregatorTopology {
     return topics.stream().map(topic -> topic.name(prefix)).toArray(String[]::new);
   }
 
-  /** A state store on disk, with a changelog. Its cache writes an entry once per commit. */
-  private static StoreBuilder<?> store(String name) {
+  /** A state store with a changelog. Its cache writes an entry once per commit. */
+  private static StoreBuilder<?> store(String name, boolean isOnDisk) {
     return Stores.keyValueStoreBuilder(
-            Stores.persistentKeyValueStore(name), Serdes.String(), Serdes.ByteArray())
+            isOnDisk ? Stores.persistentKeyValueStore(name) : Stores.inMemoryKeyValueStore(name),
+            Serdes.String(),
+            Serdes.ByteArray())
         .withCachingEnabled();
   }
 

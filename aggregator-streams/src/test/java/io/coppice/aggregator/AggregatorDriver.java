@@ -125,7 +125,8 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
                     serdes,
                     new Sizing(1, 1, Optional.empty()),
                     () -> log,
-                    new Telemetry(figures))),
+                    new Telemetry(figures)),
+                /* isOnDisk= */ true),
             settings,
             START);
   }

@@ -48,7 +48,8 @@ class AggregatorServiceTest {
                     new LogSerdes(new InMemoryRegistry()),
                     Sizing.DEFAULT,
                     MemoryLog::new,
-                    new Telemetry(new SimpleMeterRegistry())))
+                    new Telemetry(new SimpleMeterRegistry())),
+                /* isOnDisk= */ true)
             .describe();
     assertThat(topology.subtopologies()).hasSize(2);
     assertThat(topology.globalStores()).isEmpty();
@@ -60,7 +61,12 @@ class AggregatorServiceTest {
         new StreamsConfig(
             AggregatorService.settings(
                 new AggregatorConfig(
-                    CLUSTER, Path.of("state"), 1, Duration.ofMillis(100), 0, Optional.empty())));
+                    CLUSTER,
+                    Optional.of(Path.of("state")),
+                    1,
+                    Duration.ofMillis(100),
+                    0,
+                    Optional.empty())));
     assertThat(settings.getString("processing.guarantee")).isEqualTo("exactly_once_v2");
     Map<String, Object> consumer = settings.getMainConsumerConfigs("group", "client", 0);
     assertThat(consumer)
@@ -75,7 +81,12 @@ class AggregatorServiceTest {
         new ClusterConfig("nowhere:1", "", "x.", Map.of("security.protocol", "SSL"), Map.of());
     AggregatorConfig config =
         new AggregatorConfig(
-            secured, Path.of("state"), 2, Duration.ofMillis(50), 1, Optional.of("east"));
+            secured,
+            Optional.of(Path.of("state")),
+            2,
+            Duration.ofMillis(50),
+            1,
+            Optional.of("east"));
     Map<String, Object> consumer =
         new StreamsConfig(AggregatorService.settings(config))
             .getMainConsumerConfigs("group", "client", 1);
@@ -95,7 +106,8 @@ class AggregatorServiceTest {
 
   private static Map<String, Object> consumer(ClusterConfig cluster, Optional<String> instanceId) {
     AggregatorConfig config =
-        new AggregatorConfig(cluster, Path.of("state"), 1, Duration.ofMillis(50), 0, instanceId);
+        new AggregatorConfig(
+            cluster, Optional.of(Path.of("state")), 1, Duration.ofMillis(50), 0, instanceId);
     return new StreamsConfig(AggregatorService.settings(config))
         .getMainConsumerConfigs("group", "client", 1);
   }
@@ -153,11 +165,14 @@ class AggregatorServiceTest {
             directory.resolve("file"), "num.stream.threads=3\nnum.standby.replicas=2");
     AggregatorProgram program = CommandLine.populateCommand(new AggregatorProgram(), "--threads=1");
 
-    program.prepare(CommandLine.populateCommand(new ClusterOptions(), "--command-config=" + file));
+    ClusterOptions cluster =
+        CommandLine.populateCommand(new ClusterOptions(), "--command-config=" + file);
 
-    assertThat(program)
-        .extracting("config.threads", "config.standbyReplicas")
-        .containsExactly(1, 2);
+    program.prepare(cluster);
+
+    assertThat(program.config(cluster.config()))
+        .extracting("threads", "standbyReplicas", "stateDirectory")
+        .containsExactly(1, 2, Optional.of(Path.of("state")));
   }
 
   @Test
@@ -204,7 +219,12 @@ class AggregatorServiceTest {
     assertThatThrownBy(
             () ->
                 new AggregatorConfig(
-                    CLUSTER, Path.of("state"), 0, Duration.ofMillis(100), 0, Optional.empty()))
+                    CLUSTER,
+                    Optional.of(Path.of("state")),
+                    0,
+                    Duration.ofMillis(100),
+                    0,
+                    Optional.empty()))
         .hasMessage("At least 1 thread is needed, not 0.");
   }
 }

@@ -66,11 +66,8 @@ final class SimulatedStreams extends Topology {
     AggregatorTopology.build(
         streams,
         new TaskSetup(
-            AggregatorDriver.PREFIX,
-            SimulatedLog.SERDES,
-            log.sizing,
-            () -> log.records,
-            telemetry));
+            AggregatorDriver.PREFIX, SimulatedLog.SERDES, log.sizing, () -> log.records, telemetry),
+        /* isOnDisk= */ true);
     return streams.tasks;
   }
 

@@ -10,6 +10,9 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.FileAppender;
 import ch.qos.logback.core.OutputStreamAppender;
 import ch.qos.logback.core.encoder.Encoder;
+import ch.qos.logback.core.filter.Filter;
+import ch.qos.logback.core.spi.FilterReply;
+import io.coppice.aggregator.AggregatorService;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -54,6 +57,15 @@ final class LogFile {
     }
   }
 
+  private static final class WithoutAbandonedThreads extends Filter<ILoggingEvent> {
+    @Override
+    public FilterReply decide(ILoggingEvent line) {
+      return line.getThreadName().equals(AggregatorService.ABANDONED_THREAD)
+          ? FilterReply.DENY
+          : FilterReply.NEUTRAL;
+    }
+  }
+
   private LogFile() {}
 
   /**
@@ -64,12 +76,16 @@ final class LogFile {
     CONTEXT.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.OFF);
     if (isProgram) {
       boolean isJson = "json".equals(System.getenv("COPPICE_LOG_FORMAT"));
-      add(new ConsoleAppender<>(), isJson ? json() : text(OF_PROGRAMS));
+      ConsoleAppender<ILoggingEvent> console = new ConsoleAppender<>();
+      console.addFilter(new WithoutAbandonedThreads());
+      add(console, isJson ? json() : text(OF_PROGRAMS));
       CONTEXT
           .getLogger("io.coppice")
           .setLevel(Level.toLevel(System.getenv("COPPICE_LOG_LEVEL"), Level.INFO));
       // We report errors of the registry ourselves. Its client would add a stack trace.
       CONTEXT.getLogger("io.coppice.shaded").setLevel(Level.OFF);
+      // It logs an error if two services race for the usual port, although the loser takes another.
+      CONTEXT.getLogger("io.micronaut.http.server.netty.NettyHttpServer").setLevel(Level.OFF);
       // It warns at every start of a setting for global tables, of which there are none.
       CONTEXT.getLogger("org.apache.kafka.streams.StreamsConfig").setLevel(Level.ERROR);
     }

@@ -31,6 +31,9 @@ public class BrokerOptions {
   /** Replaces {@code {agent}} in the name of the file, so that replicas can have a file each. */
   private String agent = "{agent}";
 
+  /** The file of a host, once {@link #isHosted} has found it. */
+  private Optional<Path> hostFile = Optional.empty();
+
   public final void forAgent(String name) {
     agent = name;
   }
@@ -56,6 +59,10 @@ public class BrokerOptions {
    * @throws UserError if it cannot be read
    */
   final ClientConfigFile clientConfig() {
+    if (hostFile.filter(Files::notExists).isPresent()) {
+      throw UserError.notYet(
+          "%s is missing; 'coppice host' writes it when it starts.", hostFile.get());
+    }
     return clientConfigFile()
         .map(file -> UserError.reading("--command-config", () -> ClientConfigFile.readForLog(file)))
         .orElse(ClientConfigFile.NONE);
@@ -66,6 +73,20 @@ public class BrokerOptions {
     return value(commandConfig, "COPPICE_COMMAND_CONFIG")
         .map(name -> Path.of(name.replace("{agent}", agent)))
         .or(this::hosted);
+  }
+
+  /**
+   * Whether the directory of {@code coppice host} names the cluster. That stays so while a restore
+   * replaces the directory, because a service must not turn to the default cluster meanwhile.
+   */
+  public final boolean isHosted() {
+    if (hostFile.isEmpty() && value(bootstrap, "COPPICE_BOOTSTRAP").isEmpty()) {
+      hostFile =
+          clientConfigFile()
+              .filter(file -> file.endsWith(HOSTED.getFileName()))
+              .filter(file -> Files.exists(file.resolveSibling("address")));
+    }
+    return hostFile.isPresent();
   }
 
   /** The faults of {@code coppice host}, if the client properties are those of its directory. */

@@ -121,7 +121,7 @@ public final class ClusterOptions extends BrokerOptions {
   public boolean hasLost(EventLog log) {
     String broker = log.cluster().bootstrapServers();
     return broker.matches("127\\.0\\.0\\.1:\\d+")
-        && (!broker.equals(brokers()) || !listens(broker));
+        && (!listens(broker) || !broker.equals(brokers()));
   }
 
   private Set<String> topicNames() throws InterruptedException {

@@ -55,6 +55,11 @@ public abstract class Program implements Callable<Integer> {
     at.checkTopics();
   }
 
+  /** Whether to stop the service, and start a new one once the cluster answers again. */
+  protected boolean mustReconnect(EventLog log) throws InterruptedException {
+    return false;
+  }
+
   /** What serves health and metrics for the program of this name. */
   protected HealthServer.Listener listener(String name) {
     return HealthServer.LIGHT;
@@ -64,21 +69,43 @@ public abstract class Program implements Callable<Integer> {
   @Override
   public final Integer call() throws Exception {
     prepare(cluster);
-    try (StopSignal stop = new StopSignal();
-        HealthServer operations = HealthServer.open(httpHost, httpPort, listener(spec.name()))) {
-      EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
-      try (Service service = start(log, operations.meters())) {
-        operations.show(spec.name(), service::health);
-        while (!stop.await(CHECK)) {
-          if (!service.health().alive()) {
-            return 1;
-          }
+    try (StopSignal stop = new StopSignal()) {
+      while (!stop.isGiven()) {
+        if (!serve(stop)) {
+          return 1;
         }
       }
     } finally {
       release();
     }
     return 0;
+  }
+
+  /**
+   * Starts the service and its metrics, and serves until SIGTERM or {@link #mustReconnect}.
+   *
+   * @return false if the service has failed for good
+   */
+  private boolean serve(StopSignal stop) throws Exception {
+    try (HealthServer operations = HealthServer.open(httpHost, httpPort, listener(spec.name()))) {
+      EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
+      try (Service service = start(log, operations.meters())) {
+        operations.show(spec.name(), service::health);
+        while (!stop.await(CHECK)) {
+          if (mustReconnect(log)) {
+            break;
+          }
+          if (!service.health().alive()) {
+            return false;
+          }
+        }
+      }
+    } catch (UserError e) {
+      if (!e.mayCome() || !stop.isGiven()) { // Ctrl-C during the wait is not a failure
+        throw e;
+      }
+    }
+    return true;
   }
 
   private EventLog openLog() throws InterruptedException {

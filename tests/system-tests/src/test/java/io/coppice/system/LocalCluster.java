@@ -108,7 +108,8 @@ final class LocalCluster extends TestCluster {
 
   void startAggregator() throws InterruptedException {
     AggregatorConfig config =
-        new AggregatorConfig(config(), streams, 1, COMMIT_INTERVAL, 0, Optional.empty());
+        new AggregatorConfig(
+            config(), Optional.of(streams), 1, COMMIT_INTERVAL, 0, Optional.empty());
     aggregator = new AggregatorService(config, SIZING, serdes(), meters);
     aggregator.start();
     await("the aggregator is running", () -> aggregator.health().ready());
