@@ -122,7 +122,7 @@ class TenantTest {
     String workload = succeed("operator", "workload");
     assertThat(workload).contains("0,1,2,3");
     for (String page : List.of("docs/kafka.md", "docs/operations.md")) {
-      ShownOutput.in(page, "sums partitions").varying("demo").assertPrinted(workload);
+      ShownOutput.in(page, "0,1,2,3").varying("host").assertPrinted(workload);
     }
     var anonymous = new ConfluentSchemaRegistry(registry, Map.of());
     assertThatThrownBy(() -> anonymous.idOf("coppice.rounds-value", Schema.create(Schema.Type.INT)))
