@@ -137,7 +137,10 @@ public final class TrainingDefaults {
     if (!draft.given().has(FILE) && !draft.isDecided(NETWORK) && !draft.validatesEachRound()) {
       draft.choose(
           NETWORK,
-          network(isTable, data.channels(), data.height(), data.width()),
+          // Under noise, the MLP was as good as conv1d on one series, and better on another.
+          draft.hasDifferentialPrivacy() && !areImages && !isTable
+              ? "mlp"
+              : network(isTable, data.channels(), data.height(), data.width()),
           !areImages
               ? data.kind().isOneRow() ? "the data are a table" : "these are time series"
               : fitsLenet(data) ? "these are images" : "the images are too small for others");
