@@ -146,6 +146,10 @@ public final class TerminalApprover implements Approver {
 
   /** Prints what runs publish about such data, besides the sums of updates. */
   private void printDisclosures(DataKind data) {
+    if (data == DataKind.IMAGES) {
+      out.println(
+          "  * With a pretrained network, sums of your images' features instead, also for each class.");
+    }
     if (!data.hasColumnNames()) {
       out.println("  * The operator can learn what is shown above about your labels.");
       return;

@@ -108,7 +108,8 @@ public record RunStatus(
   private static String training(RunView run) {
     int round = run.newestRound().orElseThrow().getRound();
 
-    if (run.isUnblinding()) {
+    // Every round ends with unblinding, so that is news only if it takes long.
+    if (run.isUnblinding() && isSlow(run)) {
       return "waits for its keepers to unblind round " + round;
     }
     return round >= 0

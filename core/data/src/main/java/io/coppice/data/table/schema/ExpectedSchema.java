@@ -1,7 +1,6 @@
 package io.coppice.data.table.schema;
 
 import io.coppice.common.user.DataFormatException;
-import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -156,9 +155,13 @@ public final class ExpectedSchema {
     return data.personColumn()
         .map(sentence::formatted)
         .orElse(
-            data.kind() == DataKind.UNNAMED_ROWS
-                ? "each row"
-                : "each sample; if a column identifies people, write 'together: COLUMN'");
+            switch (data.kind()) {
+              case UNNAMED_ROWS -> "each row";
+              case SIGNALS -> "each sample";
+              case IMAGES -> "each image; to group a person's images, name them like P007_1.png";
+              case TABLE, WINDOWS ->
+                  "each sample; if a column identifies people, write 'together: COLUMN'";
+            });
   }
 
   /** Whether the owner has declared a column of identifiers that are stable across exports. */
