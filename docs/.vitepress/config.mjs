@@ -17,6 +17,7 @@ const navigation = {
     'Improve a model': 'docs/improve.md',
     'Your PyTorch script': 'docs/pytorch.md',
     'Your ONNX network': 'docs/models.md',
+    'Sensor series': 'docs/sensors.md',
     'Photos and a camera': 'docs/camera.md',
     'Slow links': 'docs/thin-links.md',
     'Retrain for years': 'docs/retraining.md',
