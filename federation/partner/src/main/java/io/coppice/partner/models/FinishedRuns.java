@@ -172,7 +172,9 @@ final class FinishedRuns {
       say.warning(
           "unusable-model", "The model of %s cannot be used here: %s", run.id(), e.getMessage());
     } catch (IOException | UnreadableLogException e) {
-      say.info("The model of %s cannot be stored yet: %s", run.id(), UserError.sentence(e));
+      if (!Thread.currentThread().isInterrupted()) { // Ctrl-C closes the file that is being written
+        say.info("The model of %s cannot be stored yet: %s", run.id(), UserError.sentence(e));
+      }
       return false;
     }
     return true;
