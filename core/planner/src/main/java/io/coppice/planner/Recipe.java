@@ -13,6 +13,7 @@ import static java.util.stream.Collectors.joining;
 import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
+import io.coppice.data.Notation;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.protocol.RunDefinition;
@@ -106,18 +107,29 @@ public final class Recipe {
    * @param key one of {@link #deviations}
    */
   public static String usual(TrainingPlan run, String key) {
+    List<Choice<?>> choices = choices(run);
+    if (key.startsWith("pruning.")
+        && !key.equals(POLICY.key())
+        && !usual(run, POLICY, choices).isMet()) {
+      return "unset"; // the defaults of another policy were never agreed
+    }
     return Settings.STORED.stream()
         .filter(setting -> setting.key().equals(key))
         .findAny()
-        .map(setting -> usual(run, setting, choices(run)).text())
+        .map(setting -> usual(run, setting, choices).text())
         .orElse(key.equals(RAMPS) ? "fewer" : "nothing");
   }
 
   /** Returns each deviation as a text for the owner, such as {@code training.batch 5000}. */
   public static List<String> texts(Map<String, String> deviations) {
     return deviations.entrySet().stream()
-        .map(entry -> entry.getKey() + " " + entry.getValue())
+        .map(entry -> entry.getKey() + " " + brief(entry.getValue()))
         .toList();
+  }
+
+  /** Shortens a computed number, such as a density, to four digits. Other values stay. */
+  public static String brief(String value) {
+    return value.matches("\\d+\\.\\d{12,}") ? Notation.plain(Double.parseDouble(value), 4) : value;
   }
 
   /**

@@ -209,10 +209,12 @@ public final class TerminalApprover implements Approver {
     List<String> kept = new ArrayList<>();
     for (RunConsent.Change change : run.settings()) {
       if (change.before().equals(change.now())) {
-        kept.add(change.key() + " " + change.now());
+        kept.add(change.key() + " " + Recipe.brief(change.now()));
       } else {
         lines.add(
-            "  %s is %s instead of %s".formatted(change.key(), change.now(), change.before()));
+            "  %s is %s instead of %s"
+                .formatted(
+                    change.key(), Recipe.brief(change.now()), Recipe.brief(change.before())));
       }
     }
     if (!kept.isEmpty()) {
