@@ -98,6 +98,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public static final String NO_PEOPLE = "no-people.json";
 
+  /** The file that says whether the yes in {@link #NO_PEOPLE} also made noise optional. */
+  private static final String WAIVER = "no-people-waiver.json";
+
   /** The file with the kind of the data, as they were last read. */
   private static final String DATA_KIND = "data-kind.json";
 
@@ -400,7 +403,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public Need noise() {
     return storedNoise()
-        .map(need -> need == Need.UNANSWERED && describesNoPeople() ? Need.OPTIONAL : need)
+        .map(need -> need == Need.UNANSWERED && waivesNoise() ? Need.OPTIONAL : need)
         .orElseGet(
             () ->
                 storedLimit().filter(PrivacyBudget.Limit::always).isPresent()
@@ -418,6 +421,23 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   public void rememberNoise(boolean isRequired) {
     writeJson(NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
+  }
+
+  private boolean waivesNoise() {
+    return describesNoPeople() && answer(WAIVER).orElse(false);
+  }
+
+  /**
+   * Stores the owner's yes to {@code people: none}, unless that line was removed while the question
+   * was open.
+   *
+   * @param waivesNoise whether the question has said that a yes makes differential privacy optional
+   */
+  public void confirmNoPeople(boolean waivesNoise) {
+    if (answer(NO_PEOPLE).isPresent()) {
+      remember(WAIVER, waivesNoise);
+      remember(NO_PEOPLE, true);
+    }
   }
 
   /** Whether data.yaml says {@code people: none}, and the owner has confirmed that. */
@@ -451,8 +471,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Whether the owner's consent covers what runs publish about such data. Columns add histograms,
-   * and tables also validation. A consent without a stored kind has named both.
+   * Whether the owner's consent covers what runs publish about such data. Columns add histograms
+   * and validation, and tables also their default settings. A consent without a stored kind has
+   * named all of these.
    */
   public boolean covers(DataKind kind) {
     return !kind.hasColumnNames()

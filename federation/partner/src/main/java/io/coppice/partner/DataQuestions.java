@@ -38,10 +38,8 @@ final class DataQuestions {
     int before = asked.size();
     // This comes first, because a yes settles the question about noise.
     if (!home.answer(PartnerHome.NO_PEOPLE).orElse(true)) {
-      confirm(
-          new Question.NoPeople(home.noise() == NoiseTerms.Need.UNANSWERED),
-          () -> home.remember(PartnerHome.NO_PEOPLE, true),
-          PEOPLE_KEPT);
+      var question = new Question.NoPeople(home.noise() == NoiseTerms.Need.UNANSWERED);
+      confirm(question, () -> home.confirmNoPeople(question.waivesNoise()), PEOPLE_KEPT);
     }
     Question noise = new Question.Noise();
     if (home.noise() == NoiseTerms.Need.UNANSWERED && asked.add(noise.getClass())) {

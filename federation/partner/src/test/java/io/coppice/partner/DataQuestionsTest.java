@@ -88,6 +88,17 @@ class DataQuestionsTest {
   }
 
   @Test
+  void aYesCountsOnlyForWhatItsQuestionSaid() throws IOException {
+    read("people: none");
+    home.remember(PartnerHome.NO_PEOPLE, true); // as older versions have stored it
+    assertThat(ask()).containsExactly(NOISE);
+
+    read(""); // while the question is open
+    home.confirmNoPeople(true);
+    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+  }
+
+  @Test
   void aConsentForPhotosOrSeriesCoversNoTable() throws IOException {
     home.cover(Optional.of(DataKind.IMAGES));
     read("window: 4");
