@@ -159,7 +159,7 @@ public final class Recipe {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
     choices.add(new Choice<>(ALGORITHM, "fedavg", ""));
-    // Only the owners of tables have agreed to validation.
+    // Only the owners of tables have agreed to that algorithm's defaults.
     boolean isTable = run.dataKind() == DataKind.TABLE;
     choices.add(new Choice<>(ALGORITHM, isTable ? TrainingPlan.TABLE_ALGORITHM : "solve", ""));
     boolean isDenseTable = run.validatesEachRound() && run.prunesNothing();

@@ -356,7 +356,11 @@ public final class TrainingDefaults {
                 ? Usual.atMost(LARGEST_DECAY, training.getWeightDecay())
                 : new Usual("0", training.getWeightDecay() <= 0),
             NETWORK,
-            Usual.oneOf(List.of(usualNetwork), network.replace(Architecture.TINY, "lenet5")));
+            Usual.oneOf(
+                usualNetwork.equals(Architecture.CONV1D)
+                    ? List.of(usualNetwork, "mlp")
+                    : List.of(usualNetwork),
+                network.replace(Architecture.TINY, "lenet5")));
     Usual own = chosen.getOrDefault(setting, fallback);
     // Large sets of images keep the general defaults.
     return areImages ? own.or(fallback) : own;

@@ -52,8 +52,8 @@ public sealed interface Question {
 
   /**
    * The owner has consented for other data, and now has a table or a time series. Does it agree to
-   * share noisy histograms of its columns? For a table, it also agrees to share summed validation
-   * metrics, and to the default training settings of tables.
+   * share noisy histograms of its columns, and summed validation metrics? For a table, it also
+   * agrees to the default training settings of tables.
    */
   record Columns(DataKind data) implements Question {}
 

@@ -156,10 +156,10 @@ public final class TerminalApprover implements Approver {
     }
     out.println(
         "  * Histograms of your columns, with noise. Only their sum over the partners can be read.");
-    if (data == DataKind.TABLE) {
-      out.println(
-          "  * Likewise the model's mean errors, also on a part of your rows that is held out for validation.");
-    }
+    out.println(
+        data == DataKind.TABLE
+            ? "  * Likewise the model's mean errors, also on a part of your rows that is held out for validation."
+            : "  * Likewise the model's mean errors, if a run holds out some of your rows for validation.");
     out.println(
         "  * The operator can learn the columns, classes and categories that are shown above.");
   }

@@ -41,8 +41,8 @@ class TerminalApproverTest {
   void theFormNamesOnlyWhatAppliesToTheData() {
     assertThat(form(false, DataKind.TABLE)).contains("Histograms", "validation", "whole rows");
     assertThat(form(false, DataKind.WINDOWS))
-        .contains("Histograms")
-        .doesNotContain("validation", "neurons");
+        .contains("Histograms", "if a run holds out")
+        .doesNotContain("neurons");
     assertThat(form(false, DataKind.IMAGES))
         .contains("whole images")
         .doesNotContain("istograms", "validation", "neurons", "rows", "columns");
