@@ -66,7 +66,7 @@ class SensorsGuideTest extends CoalitionStory {
       join.await("Against alone");
       ShownOutput.in(PAGE, "kB up").assertPrinted(join.output());
       assertThat(join.output())
-          .contains("Run engines-1 has ended")
+          .contains("Traffic of run engines-1")
           .doesNotContain("Do runs need differential privacy?", "neurons", "five people");
 
       ShownOutput.in(PAGE, "of flash").assertPrinted(east.shell(guide.next("model export")));

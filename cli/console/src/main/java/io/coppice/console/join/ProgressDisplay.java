@@ -37,12 +37,12 @@ public final class ProgressDisplay {
     this.nanos = nanos;
   }
 
-  /** Takes the runs that are training now. Those that are no longer among them have ended. */
+  /** Takes the runs that are training now. Each that is no longer among them gets a last line. */
   public void show(List<Progress> runs) {
     for (Progress last : shown) {
       if (runs.stream().noneMatch(run -> run.run().equals(last.run()))) {
         logged.remove(last.run());
-        out.printf("Run %s has ended, after %s.%n", last.run(), traffic(last));
+        out.printf("Traffic of run %s: %s.%n", last.run(), traffic(last));
       }
     }
     shown = runs;

@@ -37,7 +37,7 @@ class ProgressDisplayTest {
     assertThat(logOfRun(1))
         .hasSize(5)
         .contains("Run pumps: round 30 (30 %), 1:10 left, 30.0 kB up and 60.0 kB down")
-        .endsWith("Run pumps has ended, after 99.0 kB up and 198 kB down.");
+        .endsWith("Traffic of run pumps: 99.0 kB up and 198 kB down.");
   }
 
   @Test

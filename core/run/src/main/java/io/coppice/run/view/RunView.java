@@ -1037,6 +1037,10 @@ public final class RunView implements AutoCloseable {
     if (chosen.round() >= run.trainingRounds()) {
       return "only the last model is validated and calibrated";
     }
+    MetricsSummary passed = top.verdict().orElseThrow();
+    if (chosen.answersBetterThan(passed)) {
+      return "its accuracy was only " + Figures.decimals(passed.accuracy(), 4);
+    }
     if (!isAsTested(top)) {
       return "its model was pruned right after that test";
     }
@@ -1046,10 +1050,8 @@ public final class RunView implements AutoCloseable {
               Figures.decimals(top.mask().density(), 4),
               cutsToSizeLimit() ? "over the size limit" : "not clearly better");
     }
-    if (chosen.round() < 0) {
-      return "it was not clearly better than the starting model";
-    }
-    return "its accuracy was only " + Figures.decimals(top.verdict().orElseThrow().accuracy(), 4);
+    return "it was not clearly better than "
+        + (chosen.round() < 0 ? "the starting model" : "round " + chosen.round());
   }
 
   /** The round whose model commands use by default: the best one, or else the last. */
