@@ -209,14 +209,20 @@ public final class TrainingPlan extends RunDefinition {
   }
 
   /**
-   * Reads test data, which take this run's window, and whatever else its schema fixes.
+   * Reads the operator's test data, which take this run's label and window, and whatever else its
+   * schema fixes.
    *
    * @param schema the file that the run was started with, if it is at hand
    * @throws DataFormatException if they cannot be read
    */
   public Dataset readTestData(Path path, Optional<Path> schema) {
-    int width = definition().getArchitecture().getInputShape().getLast();
-    return Datasets.openToTest(path, dataSpec(), width, schema);
+    return Datasets.openToTest(path, dataSpec().label(), window(), schema);
+  }
+
+  /** The number of table rows in one sample; 1 unless the samples are windows of a time series. */
+  public int window() {
+    List<Integer> input = definition().getArchitecture().getInputShape();
+    return dataKind() == DataKind.WINDOWS ? input.getLast() : 1;
   }
 
   /** How all agents prepare their data. */

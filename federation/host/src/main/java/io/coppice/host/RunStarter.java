@@ -371,10 +371,12 @@ public final class RunStarter {
               "The schema has windows but no 'interval: SECONDS', so nobody is warned of another sampling rate."));
     }
     if (options.data().isPresent()) {
+      // Only a host gets the schema. Other evaluators know just the run's window and label.
+      Optional<Path> file = coalition.flatMap(_ -> options.schema());
       Supplier<Dataset> test =
           () ->
               Datasets.openToTest(
-                  options.data().get(), spec, schema.options().window(), options.schema());
+                  options.data().get(), spec.label(), schema.options().window(), file);
       notes.addAll(UserError.reading("--data", () -> schema.preprocess(test.get()).notes()));
     }
     return new Facts.Data(schema.table(), spec);

@@ -63,8 +63,8 @@ final class PrecisionOption {
   }
 
   static Dataset testData(Path path, TrainedModel model) {
-    return Datasets.openToTest(
-        path, model.data(), model.architecture().width(), schemaOf(model.run()));
+    int window = model.data().columns().isEmpty() ? 1 : model.architecture().width();
+    return Datasets.openToTest(path, Optional.empty(), window, schemaOf(model.run()));
   }
 
   /** States the memory that a large packed file needs, because its size suggests far less. */

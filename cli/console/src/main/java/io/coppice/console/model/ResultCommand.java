@@ -15,6 +15,7 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.ProgressLine;
 import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
+import io.coppice.data.source.Datasets;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
@@ -226,7 +227,9 @@ public final class ResultCommand extends Subcommand {
 
   /** Fails before the verification, which takes long. */
   private Dataset readData(TrainingPlan run) {
-    Dataset own = run.readTestData(data, PrecisionOption.schemaOf(run.id()));
+    Dataset own =
+        Datasets.openToTest(
+            data, Optional.empty(), run.window(), PrecisionOption.schemaOf(run.id()));
     run.preprocess(own);
     return own;
   }

@@ -122,20 +122,19 @@ public final class Datasets {
   }
 
   /**
-   * Reads test data for a model. Tables take its label and window, and whatever else its schema
-   * says about forming samples, unless their own data.yaml has these keys.
+   * Reads test data for a run. Tables take its window, and whatever else its schema says about
+   * forming samples, unless their own data.yaml has these keys.
    *
-   * @param spec the model's preprocessing
-   * @param width of the model's input
-   * @param schema the file that the model's run was started with, if it is at hand
+   * @param label a label column that overrides both files
+   * @param window the number of table rows in one sample of the run; 1 for other data
+   * @param schema the file that the run was started with, if it is at hand
    * @throws DataFormatException as {@link #open} does
    */
-  public static Dataset openToTest(Path path, DataSpec spec, int width, Optional<Path> schema) {
-    int window = spec.columns().isEmpty() ? 1 : width;
+  public static Dataset openToTest(
+      Path path, Optional<String> label, int window, Optional<Path> schema) {
     TableOptions fixed =
         schema.map(file -> TableOptions.read(file, Optional.empty())).orElse(TableOptions.DEFAULTS);
-    return read(
-        path, Split.TEST, folder -> TableOptions.ofTestData(folder, spec.label(), window, fixed));
+    return read(path, Split.TEST, folder -> TableOptions.ofTestData(folder, label, window, fixed));
   }
 
   /**

@@ -209,7 +209,7 @@ public record TableOptions(
    * Reads the options of a run's test data. The run supplies the keys that turn rows into samples,
    * unless the directory's own file has them. File formats and names are never taken over.
    *
-   * @param label the run's label column
+   * @param label a label column that overrides both files
    * @param window the number of rows in one sample of the run
    * @param schema the options of the schema that the run was started with; may be the defaults
    * @throws DataFormatException if the file is malformed
@@ -217,7 +217,7 @@ public record TableOptions(
   public static TableOptions ofTestData(
       Path directory, Optional<String> label, int window, TableOptions schema) {
     ObjectNode inherited = MAPPER.createObjectNode();
-    label.ifPresent(column -> inherited.put("label", column));
+    schema.label.ifPresent(column -> inherited.put("label", schema.mapping.name(column)));
     schema.predict.ifPresent(kind -> inherited.put("predict", kind));
     inherited.set("ranges", MAPPER.valueToTree(schema.ranges));
     inherited.set("gaps", MAPPER.valueToTree(schema.gaps));
@@ -227,7 +227,7 @@ public record TableOptions(
           "keep", MAPPER.valueToTree(schema.keep.stream().map(schema.mapping::name).toList()));
       schema.together.ifPresent(column -> inherited.put("together", column));
     }
-    return read(fileIn(directory), Optional.empty(), inherited);
+    return read(fileIn(directory), label, inherited);
   }
 
   private static Path fileIn(Path directory) {

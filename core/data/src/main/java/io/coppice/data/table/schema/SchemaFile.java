@@ -135,6 +135,11 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
     Optional<Table> rows = TableSamples.of(test).map(TableSamples::table);
     if (rows.isPresent()) {
       checkSame("window", TableOptions::window, rows.get());
+      if (options.window() > 1
+          && rows.get().options().together().isEmpty()
+          && options.together().flatMap(rows.get()::any).isPresent()) {
+        checkSame("together", keys -> keys.together().orElse(""), rows.get());
+      }
       if (!options.ranges().isEmpty()) {
         checkSame("ranges", TableOptions::ranges, rows.get());
       }

@@ -259,10 +259,15 @@ schema:
     Path test =
         Files.write(other.resolve("test.csv"), Stream.concat(Stream.of("cow,x,y"), rows).toList());
     Supplier<Dataset> read =
-        () -> schema.preprocess(Datasets.openToTest(test, schema.spec(), 4, Optional.of(file)));
+        () -> schema.preprocess(Datasets.openToTest(test, Optional.empty(), 4, Optional.of(file)));
 
     assertThat(read.get().size()).as("four windows for each of ten cows").isEqualTo(40);
     assertThat(read.get().classes()).isEqualTo(2);
+    assertThatThrownBy(
+            () ->
+                schema.preprocess(Datasets.openToTest(test, Optional.of("y"), 4, Optional.empty())))
+        .as("without the schema, windows would span cows")
+        .hasMessageContaining("together: cow");
     Files.writeString(other.resolve("data.yaml"), "stride: 1");
     assertThat(read.get().size()).isEqualTo(70);
     Files.writeString(other.resolve("data.yaml"), "window: 5");
