@@ -66,7 +66,7 @@ public final class Voucher {
     return Signatures.isSigned(content(agent), agent.getVoucher(), partnerKey);
   }
 
-  /** Why a private run must not begin today with these agents, in one sentence. */
+  /** Why a private run must not begin today with these agents. */
   public static Optional<String> fault(TrainingRun run, LocalDate today) {
     Map<String, ByteBuffer> partners =
         run.getPrivacy().getPartners().stream()
@@ -85,9 +85,12 @@ public final class Voucher {
     LocalDate until = LocalDate.ofEpochDay(agent.getVouchedUntil());
     return unless(
         !until.isBefore(today),
-        "%s held until %s: partner %s must make a new one ('coppice keys show --line').",
+        "%s expired on %s, and this machine's date is %s. Check the clocks here and at partner %s."
+            + " Restarting 'coppice join' renews a voucher; for a standalone agent, use"
+            + " 'coppice keys show --line'.",
         subject,
         until,
+        today,
         agent.getPartner());
   }
 

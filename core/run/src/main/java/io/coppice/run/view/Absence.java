@@ -100,7 +100,7 @@ public final class Absence {
               "the owner has not agreed to these partners, keepers or quorum; 'coppice run finish' ends the run";
           case NO_KEEPER ->
               "the owner runs no keeper; end the run with 'coppice run finish', and start another";
-          case VOUCHER -> "the keeper has found an agent whose voucher is forged or has expired";
+          case VOUCHER -> "the keeper has found a forged or expired voucher, or a clock is wrong";
           case BUDGET -> "the owner's privacy terms require noise, or a smaller privacy.epsilon";
           case KEYS ->
               "the partner runs twice, or its keeper has lost its keys. If the run continues, the owner"

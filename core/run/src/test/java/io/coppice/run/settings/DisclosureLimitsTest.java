@@ -111,7 +111,7 @@ class DisclosureLimitsTest {
     assertThat(Voucher.fault(run, LocalDate.of(2999, 1, 2)))
         .get()
         .asString()
-        .contains("held until 2999-01-01");
+        .contains("expired on 2999-01-01", "date is 2999-01-02", "Check the clocks");
     TrustedKey longer = run.getTrustedKeys().getFirst();
     longer.setVouchedUntil(longer.getVouchedUntil() + 1);
     assertThat(Voucher.fault(run, LocalDate.of(2026, 12, 22)))
