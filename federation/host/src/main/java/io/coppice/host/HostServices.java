@@ -16,6 +16,7 @@ import io.coppice.service.HostReport;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.File;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -44,6 +45,7 @@ public final class HostServices implements AutoCloseable {
   private AggregatorService aggregator;
   private PruningService pruning;
   private PageServer page;
+  private final HostClock clock = new HostClock();
 
   private HostServices(Path directory, EventLog log, Optional<EmbeddedCluster> cluster) {
     this.directory = directory;
@@ -107,7 +109,7 @@ public final class HostServices implements AutoCloseable {
     String what =
         hasBrokerFailed()
             ? "The broker has failed, perhaps because its disk was full or is gone."
-            : String.join(" ", health.faults());
+            : HostClock.explain(String.join(" ", health.faults()));
     return diskFault()
         .or(() -> Optional.of("%s See %s.".formatted(what, directory.resolve(LOG_FILE))));
   }
@@ -124,6 +126,7 @@ public final class HostServices implements AutoCloseable {
   /** The faults that may pass without a restart: a nearly full disk, and services that retry. */
   List<Diagnostic> warnings() {
     List<Diagnostic> warnings = new ArrayList<>();
+    clock.check(Instant.now()).ifPresent(warnings::add);
     File disk = directory.toFile();
     cluster
         .flatMap(_ -> lowDisk(directory, disk.getUsableSpace(), disk.getTotalSpace()))
