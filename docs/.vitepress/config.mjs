@@ -33,6 +33,7 @@ const navigation = {
     Docker: 'docs/docker.md',
     Kubernetes: 'docs/kubernetes.md',
     'Your own Kafka': 'docs/kafka.md',
+    'Devices in the field': 'docs/field.md',
     'Size, back up and upgrade': 'docs/operations.md',
     Troubleshooting: 'docs/troubleshooting.md',
   },
