@@ -65,7 +65,9 @@ public interface RunDisplay extends AutoCloseable {
     return !hasEvaluator
         && view.hasReadHistory()
         && view.finished()
-            .filter(end -> end.getFinishedAt().plus(patience).isBefore(Instant.now()))
+            // The absolute difference, because this machine's clock may be behind the host's.
+            .map(end -> Duration.between(end.getFinishedAt(), Instant.now()).abs())
+            .filter(passed -> passed.compareTo(patience) > 0)
             .isPresent();
   }
 
