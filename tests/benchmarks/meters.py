@@ -30,8 +30,13 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+def status(pid):
+    """The fields of /proc/PID/stat that follow the program's name."""
+    return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+
+
 def cpu_seconds(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    fields = status(pid)
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
@@ -63,6 +68,7 @@ class Program(contextlib.AbstractContextManager):
             text=True,
             start_new_session=True,
         )
+        self.sessions = {self.process.pid}
         with self.process.stdin as keyboard:
             keyboard.write(answers)
         self.reader = background(self.read)
@@ -73,9 +79,13 @@ class Program(contextlib.AbstractContextManager):
             self.lines.append((time.monotonic() - self.start, line))
 
     def pids(self):
+        """Includes the sessions of its children, because Flower's SuperLink runs its app in a new session."""
         for pid in [int(it.name) for it in pathlib.Path("/proc").iterdir() if it.name.isdigit()]:
-            with contextlib.suppress(ProcessLookupError):
-                if os.getsid(pid) == self.process.pid:
+            with contextlib.suppress(OSError):
+                parent, _, session = map(int, status(pid)[1:4])
+                if parent == self.process.pid:
+                    self.sessions.add(session)
+                if session in self.sessions:
                     yield pid
 
     def watch_memory(self):
