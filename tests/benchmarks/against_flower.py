@@ -129,7 +129,7 @@ def our_coalition(trial, options):
 
 def flower_coalition(trial, patched):
     wire = trial.enter_context(Wire())
-    control = f"127.0.0.1:{free_port()}"
+    control = f"127.0.0.1:{wire.server_port}"  # bypasses the wire, which counts only the partners' bytes
     trial.start(*CERTIFICATE.split()).finish()
     (trial.directory / "config.toml").write_text(CONNECTION % (control, trial.directory / "tls.pem"))
     app = trial.directory / "digits"
@@ -138,17 +138,16 @@ def flower_coalition(trial, patched):
     (app / "pyproject.toml").write_text(PROJECT % json.dumps(patched))
     server = trial.flower(
         *"flower-superlink --ssl-ca-certfile tls.pem --ssl-certfile tls.pem --ssl-keyfile key.pem".split(),
-        f"--fleet-api-address=127.0.0.1:{wire.server_port}",
-        f"--serverappio-api-address=127.0.0.1:{free_port()}",
-        f"--control-api-address={control}",
+        f"--port={wire.server_port}",
+        "--disable-runtime-dependency-installation",  # otherwise each run first builds an environment
     )
     server.wait_until(lambda: is_listening(wire.server_port), "did not open its port")
 
     def node():
         if patched:
             return trial.python, PEERS / "flower_start.py", "node", wire.address, "tls.pem"
-        own_address = f"--clientappio-api-address=127.0.0.1:{free_port()}"
-        return "flower-supernode", "--superlink", wire.address, "--root-certificates", "tls.pem", own_address
+        own_port = f"--port={free_port()}"
+        return "flower-supernode", "--superlink", wire.address, "--root-certificates", "tls.pem", own_port
 
     partners = [trial.flower(*node(), partner=name, log="INFO") for name in PARTNERS]
     for partner in partners:
@@ -175,5 +174,5 @@ SETUPS = {
 def compare(name, python, seeds):
     python = pathlib.Path(shutil.which(python) or python).absolute()
     if not python.with_name("flwr").exists():
-        raise SystemExit(f"There is no flwr beside {python}; install flwr[simulation] 1.29 and PyTorch there.")
+        raise SystemExit(f"There is no flwr beside {python}; install flwr[simulation] 1.42 and PyTorch there.")
     print_table(SETUPS[name], partial(FlowerTrial, python), seeds)

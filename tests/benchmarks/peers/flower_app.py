@@ -1,4 +1,4 @@
-"""The work of `coppice demo` as an app of Flower 1.29. `side-by-side` starts it, and sets the environment."""
+"""The work of `coppice demo` as an app of Flower 1.42. `side-by-side` starts it, and sets the environment."""
 
 import importlib
 import os
@@ -11,10 +11,10 @@ from flwr.client.mod import secaggplus_mod
 from flwr.common import bytes_to_ndarray, ndarray_to_bytes, ndarrays_to_parameters
 from flwr.common.secure_aggregation.secaggplus_constants import RECORD_KEY_CONFIGS, Key
 from flwr.server import LegacyContext, ServerApp, ServerConfig
-from flwr.server.grid import grpc_grid
 from flwr.server.strategy import FedAdam
 from flwr.server.workflow import DefaultWorkflow, SecAggPlusWorkflow
 from flwr.supercore.inflatable.inflatable_utils import pull_objects
+from flwr.superlink.grid import http_grid
 
 ROUNDS = int(os.environ["ROUNDS"])
 CONFIG = ServerConfig(num_rounds=ROUNDS)
@@ -81,7 +81,7 @@ server = ServerApp()
 @server.main()
 def private_run(grid, context):
     if context.run_config["patched"]:  # Flower has no settings for these waits of 3 s and 1 s
-        grpc_grid.time = types.SimpleNamespace(time=time.time, sleep=lambda _: time.sleep(POLL_SECONDS))
+        http_grid.time = types.SimpleNamespace(time=time.time, sleep=lambda _: time.sleep(POLL_SECONDS))
         pull_objects.__kwdefaults__.update(QUICK_RETRIES)
     secure = SecAggPlusWorkflow(num_shares=3, reconstruction_threshold=2, max_weight=1)
     DefaultWorkflow(secure)(grid, LegacyContext(context, CONFIG, Adam(3)))

@@ -61,7 +61,7 @@ def connect(address, shares):
 def node(address, certificate):
     from flwr.supernode.start_client_internal import _init_connection
 
-    with _init_connection("grpc-rere", address, False, certificate) as (me, receive, send, _, _, *calls):
+    with _init_connection(address, False, certificate) as (me, receive, send, _, _, *calls):
         print("SuperNode ID:", me)
         context = flwr.common.Context(0, me, {}, flwr.common.RecordDict(), {})
         while True:
@@ -74,8 +74,8 @@ def node(address, certificate):
             reply = client(message, context)
             with no_object_id_recompute():
                 vars(reply.metadata)["_message_id"] = reply.object_id
-                wanted = send(reply, get_object_tree(reply), 0)
-                push_objects(get_all_nested_objects(reply), push, object_ids_to_push=wanted)
+                wanted, session = send(reply, get_object_tree(reply), 0)
+                push_objects(get_all_nested_objects(reply), functools.partial(push, session), object_ids_to_push=wanted)
 
 
 if __name__ == "__main__":
