@@ -285,9 +285,12 @@ public record RunStatus(
               .formatted(own.leastPartners(1));
     }
     if (!own.mayLackKeepers() && rest < DefinitionRules.MIN_PARTNERS) {
+      // If most partners are late, they are probably still starting, or answering a question.
+      String why =
+          "The run needs three partners, because a sum of two would show each the other's update. ";
       return waits
-          + "The run needs three partners, because a sum of two would show each the other's update."
-          + " 'coppice run finish' ends it.";
+          + (2 * rest > own.partners().size() ? why : "")
+          + "'coppice run finish' ends the run.";
     }
     boolean isSpare = !own.hasExactSums() || !run.isUnblinding();
     if (own.mayLackKeepers() && isSpare) {
