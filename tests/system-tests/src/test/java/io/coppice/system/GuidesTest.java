@@ -125,7 +125,7 @@ class GuidesTest extends CoalitionStory {
         guide.skip(command, "it needs four partners, so AbsentPartnersTest plays that story");
       }
       operator.shell(guide.next("run start"));
-      agree("rounds 3");
+      agree("rounds is 3 instead of");
       awaitEnd("tumours-4");
     }
   }

@@ -122,7 +122,7 @@ class NoiseByDefaultTest extends CoalitionStory {
         data: {label: class, classes: [benign, malignant], columns: [{name: mean radius, kind: number, mean: 14, deviation: 3.5}]}
         """);
     start("--run probe --file " + operator.file("probe.yaml"));
-    answerAll("training.batch 5000", "");
+    answerAll("training.batch is 5000", "");
     NAMES.forEach(name -> awaitAbsent("probe", name + "-agent", "the owner's privacy terms"));
     assertThat(command("run status probe")).contains("0 of 1");
   }

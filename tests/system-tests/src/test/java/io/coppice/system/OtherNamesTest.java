@@ -66,7 +66,7 @@ class OtherNamesTest extends CoalitionStory {
     append(north, "columns: {gender: sex}\nmissing: [crp]");
     join.await("There is no class");
     append(north, "classes: {0: well, 1: ill}");
-    training.await("people from 3 agents");
+    training.await("from 3 agents");
     training.await("run watch");
     awaitEnd("stay-1");
     awaitChoice(north, "stay-1");
