@@ -78,8 +78,7 @@ class AbsentPartnersTest extends CoalitionStory {
     EventLog log = openLog();
     TrainingPlan run = TrainingPlans.find(log, Optional.of("field")).orElseThrow();
 
-    awaitAbsent(
-        "field", "d-agent", "the owner has not agreed to these partners, keepers or quorum");
+    awaitAbsent("field", "d", "the owner has not agreed to these partners, keepers or quorum");
     command("run resume field");
     awaitSubmission(log, run, "a-agent", 0);
     nodes.get("d").close();
