@@ -54,7 +54,7 @@ class StatisticsTest extends CoalitionStory {
     String options = "--run heart-1 --rounds 6 --data " + operator.file("north.csv");
 
     assertThat(start(options))
-        .containsPattern("noisy histograms are verified: about [23]\\d\\d people")
+        .containsPattern("noisy histograms are verified: about [23]\\d\\d rows")
         .contains("32 neurons per layer");
     awaitEnd("heart-1");
     awaitEnd("heart-1-statistics");
