@@ -158,10 +158,11 @@ public final class Recipe {
   private static List<Choice<?>> choices(TrainingPlan run) {
     TrainingRun definition = run.definition();
     List<Choice<?>> choices = new ArrayList<>(run.algorithm().defaults());
-    choices.add(new Choice<>(ALGORITHM, "fedavg", ""));
-    // Only the owners of tables have agreed to that algorithm's defaults.
-    boolean isTable = run.dataKind() == DataKind.TABLE;
-    choices.add(new Choice<>(ALGORITHM, isTable ? TrainingPlan.TABLE_ALGORITHM : "solve", ""));
+    Stream.of("fedavg", TrainingPlan.TABLE_ALGORITHM, "solve")
+        // Only the owners of tables have agreed to the defaults of the table's algorithm.
+        .filter(
+            name -> run.dataKind() == DataKind.TABLE || !name.equals(TrainingPlan.TABLE_ALGORITHM))
+        .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
     boolean isDenseTable = run.validatesEachRound() && run.prunesNothing();
     if (run.continuesFrom().isPresent() || isDenseTable || run.algorithm().solvesHead()) {
       choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
