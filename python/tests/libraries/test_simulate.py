@@ -71,6 +71,7 @@ def test_a_loop_that_uses_a_layer_of_the_global_model_is_refused() -> None:
 
 
 def interrupt() -> None:
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs ignore the signal
     signal.raise_signal(signal.SIGINT)
     time.sleep(10)
 
