@@ -50,7 +50,7 @@ final class RunShowCommand extends Subcommand {
             : "uses secure aggregation: nobody can read a single update",
         promise.isEmpty()
             ? "It has no differential privacy, so readers of the log may rebuild %s."
-                .formatted(TrainingPlan.dataKind(definition).exposed())
+                .formatted(PrivacyGuarantee.exposed(definition))
             : String.join(System.lineSeparator(), promise));
     TextTable settings = new TextTable(3, "setting", "value", "");
     for (Setting<?> setting : Settings.ALL) {

@@ -3,7 +3,9 @@ package io.coppice.run.view;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
+import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,7 +34,14 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
   /** What a reader must know about a run that has only secure aggregation. */
   public static String withoutNoise(TrainingPlan run) {
     return "Secure aggregation hides each partner's update, but this run has no differential privacy:"
-        + " readers of the log may rebuild %s from the sums.".formatted(run.dataKind().exposed());
+        + " readers of the log may rebuild %s from the sums.".formatted(exposed(run.definition()));
+  }
+
+  /** What readers may rebuild, as a plural noun. A run does not know what a script's data are. */
+  public static String exposed(TrainingRun run) {
+    return run.getModel() == null || ImportedNetwork.hasLayers(run)
+        ? TrainingPlan.dataKind(run).exposed()
+        : "samples";
   }
 
   /**
@@ -94,7 +103,7 @@ public record PrivacyGuarantee(double muSquared, List<String> limits) {
                 "bundle-reveals-data",
                 "%s can reveal %s of the training data, because the run has no differential privacy. Guard it like the data themselves.",
                 bundle,
-                run.dataKind().exposed()));
+                exposed(run.definition())));
   }
 
   /** The guarantee as sentences about the run; empty without differential privacy. */
