@@ -10,6 +10,7 @@ import socket
 import subprocess
 import threading
 import time
+import weakref
 
 PATIENCE_SECONDS = 1800
 
@@ -76,7 +77,10 @@ class Program(contextlib.AbstractContextManager):
 
     def read(self):
         for line in self.process.stdout:
-            self.lines.append((time.monotonic() - self.start, line))
+            self.lines.append((self.seconds(), line))
+
+    def seconds(self):
+        return time.monotonic() - self.start
 
     def pids(self):
         """Includes the sessions of its children, because Flower's SuperLink runs its app in a new session."""
@@ -143,16 +147,31 @@ class Wire(contextlib.AbstractContextManager):
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.server_port = free_port()
         self.up, self.down = [], []
+        self.is_cut, self.connections = False, weakref.WeakSet()
         background(self.accept)
 
     def accept(self):
         with contextlib.suppress(OSError):
             while True:
                 client, _ = self.listener.accept()
+                if self.is_cut:
+                    client.close()
+                    continue
                 self.greet(client)
                 server = socket.create_connection(("127.0.0.1", self.server_port))
+                self.connections.update([client, server])
                 background(self.copy, client, server, self.up)
                 background(self.copy, server, client, self.down)
+
+    @contextlib.contextmanager
+    def cut(self):
+        """Breaks all connections, and refuses new ones until the block ends."""
+        self.is_cut = True
+        for connection in list(self.connections):
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+        yield
+        self.is_cut = False
 
     def greet(self, client):
         pass

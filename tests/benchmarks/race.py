@@ -1,94 +1,189 @@
-"""The README's race on a thin link, in which each contestant gets its best settings. Needs a quiet
-Linux machine.
+"""The README's race: a private coalition on bad links. Needs a quiet Linux machine, pyarrow, Pillow and matplotlib.
 
-    python3 tests/benchmarks/race.py RESULTS
+    python3 tests/benchmarks/race.py FEMNIST RESULTS [CONTESTANT ...]
 
-Seed 0 chooses the local steps and the server optimiser that reach accuracy 0.97 first. Only those
-are repeated with other seeds. RESULTS keeps finished runs, so the same command resumes. All runs
-together take half an hour.
+FEMNIST holds train.parquet and test.parquet, as in docs/research.md. Four partners without keepers train over links
+of 128 kbit/s. After round 0, one of them is online for two minutes and offline for one, in turn. Two keepers without
+data have good links.
+
+Each contestant first tries a grid of settings on fast links, with seed 0. Its best ones then race with three seeds.
+RESULTS keeps finished runs, so the same command resumes. It also gets the plot, race.svg.
 """
 
 import itertools
-import json
 import math
 import pathlib
 import statistics
 import sys
-import urllib.request
+import threading
+
+import numpy as np
 
 from harness import OURS, Trial, cached
+from meters import Proxy, ThinLink, background, free_port
+from sparse_start import COMMON, deal
 
-RACE = "--agents 3 --link 128kbit --rounds 200 --set evaluation.every=1 --set training.learning-rate-decay=1"
+PARTNERS, KEEPERS = ["a", "b", "c", "unsteady"], ["east-keeper", "west-keeper"]
+BITS_PER_SECOND, ONLINE_SECONDS, OFFLINE_SECONDS = 128_000, 120, 60
+TARGETS, SEEDS = [0.70, 0.75, 0.80], [0, 1, 2]
+# With probes, the density starts lower and peaks higher. This fixed mask costs as many bytes in a whole run.
+DENSITY, FIXED_DENSITY = 0.006, 0.0057
 CONTESTANTS = {
-    "prunefl": "compare --policies prunefl",
-    # 'compare' would start this run only after the two others have finished.
-    "none-warm": "demo --pruning none --set run=comparison-none-warm"
-    " --set pruning.initial=true --set pruning.initial.max-rounds={warm_rounds}",
-    "none": "compare --policies none",
-    "tiny": "compare --policies none --model tiny",
+    "prunefl": [f"--model conv2 --pruning prunefl --density {DENSITY}"],
+    "fixed": [f"--model conv2 --pruning none --set pruning.start-density={FIXED_DENSITY}"],
+    "small": ["--model tiny --pruning none", "--model lenet5 --pruning none"],
+    "magnitude": [f"--model conv2 --pruning magnitude --density {DENSITY}"],
+    "unpruned": ["--model conv2 --pruning none"],
 }
-SETTINGS = list(itertools.product([200, 60, 20], ["plain", "adam"]))
-TARGETS = [0.95, 0.97]
-SEEDS = [0, 1, 2]
-LONGEST_SECONDS = 300
+TOTAL_STEPS = 2400
+GRID = [f"--local-steps {steps} --rounds {TOTAL_STEPS // steps} --learning-rate {rate}"
+        for steps, rate in itertools.product([300, 100], [0.1, 0.03])]
+RULES = f"--quorum 3 --data operator.npz --set evaluation.every=1 --set evaluation.patience=0 {COMMON}"
+# A contestant that would take longer runs on fast links, and its time is calculated.
+LONGEST_SECONDS = 3600
+TESTED = r"^round \d+.*?(?<!balanced )accuracy (\d\.\d+)"
 
 
-def follow(options, limit):
-    """Runs until the last target or for `limit` seconds.
+def found(trial, is_thin):
+    """Starts host, keepers and partners. Returns the partners and their links."""
+    port = free_port()
+    trial.start(OURS, "host", f"127.0.0.1:{port}").wait_for("Ctrl-C ends it")
+    trial.start(OURS, "invite", *PARTNERS).finish()
+    trial.start(OURS, "invite", "--keeper", *KEEPERS).finish()
+    links = [trial.enter_context(ThinLink(port, BITS_PER_SECOND) if is_thin else Proxy(port)) for _ in PARTNERS]
 
-    Reads the figures from the page, which includes the warm start.
+    def join(name, *options):
+        return trial.start(OURS, "join", f"{name}.invitation", "--trust-operator", *options, answers="yes\n" * 5)
+
+    partners = [join(name, "--data", f"{name}.npz", "--no-keeper", "--proxy", f"http://{link.address}")
+                for name, link in zip(PARTNERS, links, strict=True)]
+    for member in [*partners, *map(join, KEEPERS)]:
+        member.wait_for(r"Ready\.")
+    return partners, links
+
+
+def come_and_go(link, is_over):
+    while not is_over.wait(ONLINE_SECONDS):
+        with link.cut():
+            is_over.wait(OFFLINE_SECONDS)
+
+
+def train(data, options, is_thin, limit=math.inf):
+    """Trains until the last target, or until the calculated seconds exceed 'limit'.
+
+    Returns each round's accuracy with what it has cost so far, and the cost of the final verification.
+    Bytes are those of the steady partner that has moved most.
     """
     with Trial() as trial:
-        program = trial.start(OURS, *f"{options} {RACE}".split())
-        page, run = program.wait_for(r"(http://[^/]+)\S*?(comparison-[\w-]+)").groups()
-        rounds = {}
-        with urllib.request.urlopen(f"{page}/api/live?run={run}") as events:
-            for news in (json.loads(line[5:]) for line in events if line.startswith(b"data:")):
-                reported = news.get("details", {}).get(run, {}).get("rounds", [])
-                rounds |= {it["round"]: it for it in reported if "seconds" in it}
-                scored = max((number for number, it in rounds.items() if "accuracy" in it), default=-math.inf)
-                curve = [it for number, it in sorted(rounds.items()) if number <= scored]
-                if cost(curve, TARGETS[-1]) < math.inf or sum(it["seconds"] for it in curve) > limit:
-                    warm_rounds = news["runs"][0].get("initialPruning", {}).get("localRound")
-                    return {"curve": curve, "warm_rounds": warm_rounds}
-    raise SystemExit(f"The run with {options} has ended too early.")
+        deal(data, trial.directory, PARTNERS)
+        partners, links = found(trial, is_thin)
+        is_over = threading.Event()
+        trial.callback(is_over.set)
+
+        def traffic():
+            return np.array([(sum(link.up), sum(link.down)) for link in links[:-1]])
+
+        def spent():
+            up, down = (traffic() - before).max(0).tolist()
+            return {"seconds": run.seconds(), "up": up, "down": down}
+
+        before, curve = traffic(), []
+        run = trial.start(OURS, *f"run start --run race --watch {RULES} {options}".split())
+        while not curve or (curve[-1]["accuracy"] < TARGETS[-1] and calculated(curve[-1]) < limit):
+            run.wait_until(lambda: run.printed(TESTED)[len(curve):] or run.printed("is finished"), "has no result")
+            if not (news := run.printed(TESTED)[len(curve):]):
+                break
+            if is_thin and not curve:
+                background(come_and_go, links[-1], is_over)
+            curve.append(spent() | {"seconds": news[0][0], "accuracy": float(news[0][1][1])})
+        else:
+            trial.start(OURS, "run", "finish", "race").process.wait()  # it fails if this was the last round
+        for partner in partners[:-1]:
+            partner.wait_for(r"is now the \w+ model of race")
+        return {"curve": curve, "verification": {key: value - curve[-1][key] for key, value in spent().items()}}
 
 
-def cost(curve, target, columns=("seconds",)):
-    """The sum of some columns up to the first round with the target accuracy, or infinity."""
-    totals = itertools.accumulate(sum(it[column] for column in columns) for it in curve)
-    return next((total for total, it in zip(totals, curve, strict=True) if it.get("accuracy", 0) >= target), math.inf)
+def calculated(cost):
+    """The seconds on thin links, from a run on fast ones, where only computation takes time. Ignores outages."""
+    return cost["seconds"] + 8 * (cost["up"] + cost["down"]) / BITS_PER_SECOND
 
 
-def main(results):
+def measured(cost):
+    return cost["seconds"]
+
+
+def cost_to(target, run, measure):
+    """The cost of the first round with the target accuracy, and of the verification; infinite if there is none."""
+    reached = (measure(it) + measure(run["verification"]) for it in run["curve"] if it["accuracy"] >= target)
+    return next(reached, math.inf)
+
+
+def rank(run):
+    """Prefers the run that reaches more targets, and then the faster one."""
+    times = [cost_to(target, run, calculated) for target in TARGETS]
+    return times.count(math.inf), sum(filter(math.isfinite, times))
+
+
+def race(data, results, name):
+    """Tunes and races one contestant. Returns its options, its runs, how to time them, and its fast run."""
+
+    def run(options, seed, is_thin, limit=math.inf):
+        file = f"{options} --seed {seed} {'thin' if is_thin else 'fast'}.json".replace("--", "").replace(" ", "_")
+        result = cached(results / file, lambda: train(data, f"{options} --seed {seed}", is_thin, limit))
+        print(f"  {file}:", *(minutes([cost_to(it, result, measured if is_thin else calculated)]) for it in TARGETS),
+              flush=True)
+        return result
+
+    tried = {}
+    for options in map(" ".join, itertools.product(CONTESTANTS[name], GRID)):
+        # A setting is stopped once it is far behind the best one.
+        limit = 2 * min((cost_to(TARGETS[-1], it, calculated) for it in tried.values()), default=math.inf)
+        tried[options] = run(options, SEEDS[0], False, limit)
+    best = min(tried, key=lambda options: rank(tried[options]))
+    is_thin = sum(map(calculated, [tried[best]["curve"][-1], tried[best]["verification"]])) < LONGEST_SECONDS
+    return best, [run(best, seed, is_thin) for seed in SEEDS], measured if is_thin else calculated, tried[best]
+
+
+def minutes(seconds):
+    median, least, most = (f"{of(seconds) / 60:.1f}".replace("inf", "never") for of in (statistics.median, min, max))
+    return median if least == most else f"{median} ({least}–{most})"
+
+
+def print_table(finishers):
+    print("\n| | options |", " | ".join(f"minutes to {it:.2f}" for it in TARGETS), "| MB up, down | by the formula |")
+    print("|---" * (4 + len(TARGETS)) + "|")
+    for name, (options, runs, measure, fast) in finishers.items():
+        times = [minutes([cost_to(it, run, measure) for run in runs]) + "*" * (measure is calculated) for it in TARGETS]
+        traffic = [statistics.median(cost_to(TARGETS[1], run, lambda cost, way=way: cost[way] / 1e6) for run in runs)
+                   for way in ("up", "down")]
+        check = ", ".join(minutes([cost_to(it, fast, calculated)]) for it in TARGETS)
+        print(f"| {name} | {options} | {' | '.join(times)} | {traffic[0]:.1f}, {traffic[1]:.1f} | {check} |")
+    print(f"\n* calculated. MB are one partner's, to {TARGETS[1]}. The formula is applied to seed 0 on fast links.")
+
+
+def plot(finishers, file):
+    import matplotlib.pyplot as plt
+
+    figure, axes = plt.subplots(figsize=(7, 3.6), layout="constrained")
+    for number, (name, (_, runs, measure, _)) in enumerate(finishers.items()):
+        for run in runs:
+            axes.plot([(measure(it) + measure(run["verification"])) / 60 for it in run["curve"]],
+                      [it["accuracy"] for it in run["curve"]], ".-" if measure is measured else ".--",
+                      color=f"C{number}", linewidth=1, label=name if run is runs[0] else None)
+    axes.set(xscale="log", xlabel="minutes, with the final verification", ylabel="test accuracy", ylim=(0.5, 0.85))
+    axes.xaxis.set_major_formatter("{x:g}")
+    axes.grid(alpha=0.3)
+    axes.legend()
+    figure.savefig(file)
+
+
+def main(data, results, *names):
     results = pathlib.Path(results)
     results.mkdir(exist_ok=True)
-    warm_rounds = {}  # by seed: FedAvg's warm start takes as many steps as PruneFL's
-
-    def race(name, settings, seed, limit=LONGEST_SECONDS):
-        steps, optimiser = settings
-        file = results / f"{name}-{steps}-{optimiser}-{seed}.json"
-        options = CONTESTANTS[name].format(warm_rounds=warm_rounds.get(seed))
-        options += " --set training.max-gradient-norm=0"  # as in the published race
-        options += f" --local-steps {steps} --set training.server-optimiser={optimiser} --seed {seed}"
-        run = cached(file, lambda: follow(options, limit))
-        warm_rounds.setdefault(seed, run["warm_rounds"])
-        print(f"  {file.stem}:", *(f"{cost(run['curve'], it):.0f} s to {it}" for it in TARGETS), sep="  ", flush=True)
-        return run["curve"]
-
-    for name in CONTESTANTS:
-        seconds = {}
-        for settings in SETTINGS:  # a run stops as soon as it cannot win
-            limit = min([LONGEST_SECONDS, *seconds.values()])
-            seconds[settings] = cost(race(name, settings, SEEDS[0], limit), TARGETS[-1])
-        best = min(seconds, key=seconds.get)
-        curves = [race(name, best, seed) for seed in SEEDS]
-        for target in TARGETS:
-            times = [cost(curve, target) for curve in curves]
-            megabytes = statistics.median(cost(curve, target, ("bytesUp", "bytesDown")) for curve in curves) / 1e6
-            print(f"{name} {best} to {target}: {statistics.median(times):.0f} s"
-                  f" ({min(times):.0f} to {max(times):.0f}), {megabytes:.1f} MB")
+    finishers = {name: race(pathlib.Path(data), results, name) for name in names or CONTESTANTS}
+    print_table(finishers)
+    plot(finishers, results / "race.svg")
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:]) if len(sys.argv) == 2 else sys.exit(__doc__)
+    main(*sys.argv[1:]) if len(sys.argv) > 2 and set(sys.argv[3:]) <= set(CONTESTANTS) else sys.exit(__doc__)

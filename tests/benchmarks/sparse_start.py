@@ -28,11 +28,11 @@ def read(file):
     return images[:, None], np.uint8(rows["character"]), np.unique(rows["writer_id"], return_inverse=True)[1]
 
 
-def deal(data, directory):
+def deal(data, directory, partners):
     """Divides the training images by writers. The operator gets the test images."""
     images, labels, writers = read(data / "train.parquet")
-    for number, name in enumerate(PARTNERS):
-        own = writers % len(PARTNERS) == number
+    for number, name in enumerate(partners):
+        own = writers % len(partners) == number
         np.savez(directory / name, x=images[own], y=labels[own])
     images, labels, _ = read(data / "test.parquet")
     np.savez(directory / "operator", x=images, y=labels)
@@ -60,7 +60,7 @@ def measure(trial, coalition, name, options):
 
 def main(data, *runs):
     with Trial() as trial:
-        deal(pathlib.Path(data), trial.directory)
+        deal(pathlib.Path(data), trial.directory, PARTNERS)
         coalition = start_coalition(trial, OURS, [f"{name}.npz" for name in PARTNERS], "operator.npz", FAST_LINK)
         for number, options in enumerate(runs):
             measure(trial, coalition, f"trial-{number}", options)
