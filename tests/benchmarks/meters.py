@@ -12,7 +12,7 @@ import threading
 import time
 import weakref
 
-PATIENCE_SECONDS = 1800
+PATIENCE_SECONDS = 3600
 
 
 def background(work, *arguments):
