@@ -28,7 +28,7 @@ from sparse_start import COMMON, deal
 PARTNERS, KEEPERS = ["a", "b", "c", "unsteady"], ["east-keeper", "west-keeper"]
 BITS_PER_SECOND, ONLINE_SECONDS, OFFLINE_SECONDS = 128_000, 120, 60
 TARGETS, SEEDS = [0.70, 0.75, 0.80], [0, 1, 2]
-# With probes, the density starts lower and peaks higher. This fixed mask costs as many bytes in a whole run.
+# With probes, the density starts lower and peaks higher. We estimate equal bytes for a whole run.
 DENSITY, FIXED_DENSITY = 0.006, 0.0057
 CONTESTANTS = {
     "prunefl": [f"--model conv2 --pruning prunefl --density {DENSITY}"],
