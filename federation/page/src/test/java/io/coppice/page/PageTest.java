@@ -184,6 +184,28 @@ class PageTest {
   }
 
   @Test
+  void drawsNoCurvesUntilARoundIsScored() throws Exception {
+    try (WrittenRun run = newRun("untested", 20);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.write(
+          () -> {
+            run.open();
+            AGENTS.forEach(run::report);
+            run.close(AGENTS);
+          });
+      Page page = context.newPage();
+      page.navigate(address("run/untested"));
+      assertThat(page.locator("main")).containsText("No round has been scored on test data.");
+      assertThat(page.locator("coppice-curves")).hasCount(0);
+
+      run.playRound(0.5);
+
+      assertThat(page.locator("coppice-curves canvas")).hasCount(2);
+      assertThat(page.locator("main")).not().containsText("No round has been scored");
+    }
+  }
+
+  @Test
   void drawsTheRecallOfEachClassWithinAPhonesWidth() throws Exception {
     List<String> classes = List.of("<b>cat</b>", "W".repeat(60), "gnu");
     try (WrittenRun run = newRun("recall", classes);

@@ -328,19 +328,21 @@ function curves(status, moment) {
     `;
   };
   const isValidated = status.validatesEachRound && status.validation;
-  const isTested = !isValidated || moment.closed.some((round) => round.loss != null);
+  const isTested = moment.closed.some((round) => round.score != null || round.loss != null);
+  const hasCurves = isTested || isValidated;
   return html`
     <section>
       <header>
         <h2>Results on ${isValidated ? 'held-out' : 'test'} data</h2>
-        ${axisChoice(axis)}
+        ${hasCurves ? axisChoice(axis) : nothing}
       </header>
+      ${hasCurves ? nothing : html`<p>No round has been scored on test data.</p>`}
       <div class="pair">
         ${isTested ? curve(sentenceCase(status.scoreName ?? 'accuracy'), 'score', '--leaf', ticks(status.scoreName)) : nothing}
         ${isTested ? curve('Loss', 'loss', '--bark', (loss) => decimals(loss, 2)) : nothing}
         ${isValidated ? curve('Validation error at the partners', 'validationError', '--leaf', (error) => decimals(error, 2)) : nothing}
       </div>
-      ${marks.length === 0 ? nothing : html`<p class="noise">Dashed lines mark outages of partners:</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MAX_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
+      ${marks.length === 0 ? nothing : html`<p class="noise">${hasCurves ? 'Dashed lines mark outages of partners:' : 'Outages of partners:'}</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MAX_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
       ${moment.pinned ? nothing : recall(status)}
       ${table(status, moment.closed)}
     </section>
