@@ -22,6 +22,7 @@ import io.coppice.schemas.RunCommands;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.micrometer.core.instrument.Gauge;
@@ -43,16 +44,28 @@ class StoppingTest {
     driver.passSilently(50);
     driver.command(
         new RunCommand(
-            RUN, RunAction.STOP, "the lab moves", "ann@desk", AggregatorDriver.START, ""));
+            RUN,
+            RunAction.STOP,
+            "the lab moves",
+            "ann@desk",
+            AggregatorDriver.START,
+            "",
+            StopCause.OPERATOR));
     driver.passSilently(50);
     driver.command(
-        new RunCommand(RUN, RunAction.RESUME, "", "bob@desk", AggregatorDriver.START, ""));
+        new RunCommand(
+            RUN, RunAction.RESUME, "", "bob@desk", AggregatorDriver.START, "", StopCause.OPERATOR));
     assertThat(driver.ledger())
         .containsExactly(
             new LedgerEntry(
                 RUN,
                 new RunStopped(
-                    0, "the lab moves", "ann@desk", AggregatorDriver.START.plusMillis(50), false)),
+                    0,
+                    "the lab moves",
+                    "ann@desk",
+                    AggregatorDriver.START.plusMillis(50),
+                    false,
+                    StopCause.OPERATOR)),
             new LedgerEntry(
                 RUN, new RunResumed(0, "", "bob@desk", AggregatorDriver.START.plusMillis(100))));
     assertThat(driver.rejects()).isEmpty();
@@ -64,7 +77,14 @@ class StoppingTest {
     driver.ledger();
     for (String agent : List.of("c", "b")) {
       driver.command(
-          new RunCommand(RUN, RunAction.EXCLUDE, "why", "who", AggregatorDriver.START, agent));
+          new RunCommand(
+              RUN,
+              RunAction.EXCLUDE,
+              "why",
+              "who",
+              AggregatorDriver.START,
+              agent,
+              StopCause.OPERATOR));
     }
     driver.submit(0, "a", "b", "c");
     assertThat(driver.ledger())
@@ -185,7 +205,9 @@ class StoppingTest {
         .satisfiesExactly(
             stopped ->
                 assertThat(stopped)
-                    .isEqualTo(new RunStopped(1, "enough", "ann", AggregatorDriver.START, true)),
+                    .isEqualTo(
+                        new RunStopped(
+                            1, "enough", "ann", AggregatorDriver.START, true, StopCause.OPERATOR)),
             end ->
                 assertThat(end)
                     .isInstanceOfSatisfying(
@@ -269,7 +291,8 @@ class StoppingTest {
         .extracting(LedgerEntry::getEvent)
         .filteredOn(RunStopped.class::isInstance)
         .singleElement()
-        .isEqualTo(new RunStopped(-1, "why", "who", AggregatorDriver.START, false));
+        .isEqualTo(
+            new RunStopped(-1, "why", "who", AggregatorDriver.START, false, StopCause.OPERATOR));
     resume();
     assertThat(driver.events(RoundOpened.class))
         .extracting(RoundOpened::getRound)
@@ -330,16 +353,38 @@ class StoppingTest {
     driver.start(AggregatorDriver.run(RUN));
     driver.ledger();
     String reason = "x".repeat(RunCommands.MAX_REASON_CHARS + 1);
-    driver.command(new RunCommand(RUN, RunAction.STOP, reason, "", AggregatorDriver.START, ""));
+    driver.command(
+        new RunCommand(
+            RUN, RunAction.STOP, reason, "", AggregatorDriver.START, "", StopCause.OPERATOR));
     assertRefused(
         RejectReason.MALFORMED,
         "The reason of a command may have at most 500 characters, not 501.");
     String issuer = "x".repeat(RunCommands.MAX_ISSUER_CHARS + 1);
-    driver.command(new RunCommand(RUN, RunAction.STOP, "", issuer, AggregatorDriver.START, ""));
+    driver.command(
+        new RunCommand(
+            RUN, RunAction.STOP, "", issuer, AggregatorDriver.START, "", StopCause.OPERATOR));
     assertRefused(
         RejectReason.MALFORMED,
         "The issuer of a command may have at most 200 characters, not 201.");
     assertThat(driver.ledger()).isEmpty();
+  }
+
+  @Test
+  void onlyAStopOrAFinishHasACause() {
+    driver.start(AggregatorDriver.run(RUN));
+    driver.ledger();
+    StopCause cause = StopCause.WITHDRAWAL;
+
+    driver.command(new RunCommand(RUN, RunAction.STOP, "", "", AggregatorDriver.START, "", cause));
+    driver.command(
+        new RunCommand(RUN, RunAction.RESUME, "", "", AggregatorDriver.START, "", cause));
+    driver.command(
+        new RunCommand(RUN, RunAction.FINISH, "", "", AggregatorDriver.START, "", cause));
+
+    assertRefused(RejectReason.MALFORMED, "RESUME does not stop a run; cause must be OPERATOR.");
+    assertThat(driver.events(RunStopped.class))
+        .map(RunStopped::getCause)
+        .containsExactly(cause, cause);
   }
 
   private void assertRefused(RejectReason reason, String detail) {
@@ -356,15 +401,26 @@ class StoppingTest {
   // Helpers
 
   private void stop() {
-    driver.command(new RunCommand(RUN, RunAction.STOP, "why", "who", AggregatorDriver.START, ""));
+    driver.command(
+        new RunCommand(
+            RUN, RunAction.STOP, "why", "who", AggregatorDriver.START, "", StopCause.OPERATOR));
   }
 
   private void finish() {
     driver.command(
-        new RunCommand(RUN, RunAction.FINISH, "enough", "ann", AggregatorDriver.START, ""));
+        new RunCommand(
+            RUN,
+            RunAction.FINISH,
+            "enough",
+            "ann",
+            AggregatorDriver.START,
+            "",
+            StopCause.OPERATOR));
   }
 
   private void resume() {
-    driver.command(new RunCommand(RUN, RunAction.RESUME, "", "", AggregatorDriver.START, ""));
+    driver.command(
+        new RunCommand(
+            RUN, RunAction.RESUME, "", "", AggregatorDriver.START, "", StopCause.OPERATOR));
   }
 }

@@ -13,7 +13,8 @@ public final class RunCommands {
 
   /**
    * Returns a sentence on why a command is malformed; empty if it is not. Reason and issuer must
-   * not be too long, and only commands about an agent may name one. The run's state is not checked.
+   * not be too long, and only commands about an agent may name one. Only a stop or a finish may
+   * have a cause. The run's state is not checked.
    */
   public static Optional<String> fault(RunCommand command) {
     return tooLong("reason", command.getReason(), MAX_REASON_CHARS)
@@ -23,6 +24,10 @@ public final class RunCommands {
 
   private static Optional<String> needless(RunCommand command) {
     RunAction action = command.getAction();
+    boolean stops = action == RunAction.STOP || action == RunAction.FINISH;
+    if (!stops && command.getCause() != StopCause.OPERATOR) {
+      return Optional.of(action + " does not stop a run; cause must be OPERATOR.");
+    }
     boolean isAboutRun = action != RunAction.EXCLUDE && action != RunAction.READMIT;
     return isAboutRun && !command.getAgentId().isEmpty()
         ? Optional.of(action + " is about a whole run; agentId must be empty.")

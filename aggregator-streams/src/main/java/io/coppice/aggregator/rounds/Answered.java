@@ -11,6 +11,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.UpdateSubmitted;
 import java.nio.ByteBuffer;
 import java.time.Instant;
@@ -29,7 +30,8 @@ import org.apache.avro.specific.SpecificRecord;
  */
 final class Answered {
 
-  private record Command(RunAction action, String agentId, String reason, String issuer) {}
+  private record Command(
+      RunAction action, StopCause cause, String agentId, String reason, String issuer) {}
 
   /**
    * Identifies a judged submission. It needs {@code isForged}, because digests do not cover
@@ -84,13 +86,15 @@ final class Answered {
       }
       case LedgerEvent.Stopped(var e) -> {
         RunAction action = e.getFinishes() ? RunAction.FINISH : RunAction.STOP;
-        commands.add(new Command(action, "", e.getReason(), e.getIssuer()));
+        commands.add(new Command(action, e.getCause(), "", e.getReason(), e.getIssuer()));
       }
       case LedgerEvent.Resumed(var e) ->
-          commands.add(new Command(RunAction.RESUME, "", e.getReason(), e.getIssuer()));
+          commands.add(
+              new Command(RunAction.RESUME, StopCause.OPERATOR, "", e.getReason(), e.getIssuer()));
       case LedgerEvent.Excluded(var e) -> {
         RunAction action = e.getReadmitted() ? RunAction.READMIT : RunAction.EXCLUDE;
-        commands.add(new Command(action, e.getAgentId(), e.getReason(), e.getIssuer()));
+        commands.add(
+            new Command(action, StopCause.OPERATOR, e.getAgentId(), e.getReason(), e.getIssuer()));
       }
       case LedgerEvent.Accepted _, LedgerEvent.Opened _, LedgerEvent.Finished _ -> {}
     }
@@ -135,7 +139,7 @@ final class Answered {
    */
   private boolean covers(RunCommand c) {
     boolean isOld = !commands.isEmpty();
-    if (new Command(c.getAction(), c.getAgentId(), c.getReason(), c.getIssuer())
+    if (new Command(c.getAction(), c.getCause(), c.getAgentId(), c.getReason(), c.getIssuer())
         .equals(commands.peek())) {
       commands.remove();
     }

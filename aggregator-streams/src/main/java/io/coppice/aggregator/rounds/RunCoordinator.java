@@ -557,8 +557,8 @@ final class RunCoordinator {
     Instant now = Instant.ofEpochMilli(at);
     append(
         switch (command.getAction()) {
-          case STOP -> new RunStopped(round, reason, issuer, now, false);
-          case FINISH -> new RunStopped(round, reason, issuer, now, true);
+          case STOP -> new RunStopped(round, reason, issuer, now, false, command.getCause());
+          case FINISH -> new RunStopped(round, reason, issuer, now, true, command.getCause());
           case RESUME -> new RunResumed(round, reason, issuer, now);
           case EXCLUDE -> new AgentExcluded(round, agentId, false, reason, issuer, now);
           case READMIT -> new AgentExcluded(round, agentId, true, reason, issuer, now);

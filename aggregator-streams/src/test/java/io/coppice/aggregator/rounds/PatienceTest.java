@@ -34,6 +34,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
@@ -169,7 +170,8 @@ class PatienceTest {
     assertThat(four.events(RoundOpened.class)).isEmpty();
 
     four.coordinator.command(
-        new RunCommand(RUN, RunAction.RESUME, "", "", Instant.EPOCH, ""), four.now);
+        new RunCommand(RUN, RunAction.RESUME, "", "", Instant.EPOCH, "", StopCause.OPERATOR),
+        four.now);
     four.until(() -> four.now > 120 * MINUTE);
     List<Contributor> three =
         Stream.of("p0", "p1", "p2")

@@ -33,6 +33,7 @@ import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -452,7 +453,7 @@ class RoundCoordinatorTest {
     assertThat(undisturbed)
         .extracting(LedgerEntry::getEvent)
         .containsSubsequence(
-            new RunStopped(1, "why", "who", Instant.ofEpochMilli(1000), false),
+            new RunStopped(1, "why", "who", Instant.ofEpochMilli(1000), false, StopCause.OPERATOR),
             new RunResumed(1, "why", "who", Instant.ofEpochMilli(1000)));
     written.clear();
     task.context.resetForwards();
@@ -532,7 +533,7 @@ class RoundCoordinatorTest {
     send(
         Topic.COMMANDS,
         serdes.commands,
-        new RunCommand(run, action, "why", "who", Instant.EPOCH, ""));
+        new RunCommand(run, action, "why", "who", Instant.EPOCH, "", StopCause.OPERATOR));
   }
 
   private void tick(long at) {

@@ -52,6 +52,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -366,9 +367,11 @@ final class SimulatedRun {
     return mask;
   }
 
-  void command(RunAction action, String agentId) {
+  void command(RunAction action, StopCause cause, String agentId) {
     log.write(
-        Topic.COMMANDS, run.id(), new RunCommand(run.id(), action, "", "", Instant.EPOCH, agentId));
+        Topic.COMMANDS,
+        run.id(),
+        new RunCommand(run.id(), action, "", "", Instant.EPOCH, agentId, cause));
   }
 
   /** Lets an honest agent or a keeper join or answer, if that is due. */

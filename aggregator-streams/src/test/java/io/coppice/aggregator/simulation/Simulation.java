@@ -16,6 +16,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -192,9 +193,9 @@ final class Simulation {
             && run.run.isLarge()
             && state.agents().size() >= SimulatedRun.HONEST.size();
     if (state.isVoid()) {
-      run.command(RunAction.FINISH, "");
+      run.command(RunAction.FINISH, StopCause.OPERATOR, "");
     } else if (state.isStopped() || lacksAgents) {
-      run.command(RunAction.RESUME, "");
+      run.command(RunAction.RESUME, StopCause.OPERATOR, "");
     }
   }
 
@@ -234,8 +235,11 @@ final class Simulation {
         SimulatedRun run = pick(runs);
         RunAction action = pick(List.of(RunAction.values()));
         boolean namesAgent = action == RunAction.EXCLUDE || action == RunAction.READMIT;
-        run.command(action, namesAgent ? SimulatedRun.HOSTILE : "");
-        yield action + " " + run.run.id();
+        // Any cause but the operator's makes the other actions malformed.
+        StopCause cause =
+            random.nextBoolean() ? StopCause.OPERATOR : pick(List.of(StopCause.values()));
+        run.command(action, cause, namesAgent ? SimulatedRun.HOSTILE : "");
+        yield action + " " + cause + " " + run.run.id();
       }
       case ATTACK -> {
         SimulatedRun run = pick(runs);

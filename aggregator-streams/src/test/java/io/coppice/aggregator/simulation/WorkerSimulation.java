@@ -27,6 +27,7 @@ import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
@@ -249,7 +250,8 @@ final class WorkerSimulation implements AutoCloseable {
       log.write(
           Topic.COMMANDS,
           run.id(),
-          new RunCommand(run.id(), RunAction.RESUME, "", "", Instant.EPOCH, ""));
+          new RunCommand(
+              run.id(), RunAction.RESUME, "", "", Instant.EPOCH, "", StopCause.OPERATOR));
     }
   }
 

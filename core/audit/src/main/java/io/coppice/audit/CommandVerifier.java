@@ -7,6 +7,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 
 /**
@@ -35,7 +36,13 @@ final class CommandVerifier {
    * @param agentId the agent that the command names; may be empty
    * @throws Violation if there is none after the last command
    */
-  void verify(LogRecord entry, RunAction action, String agentId, String reason, String issuer) {
+  void verify(
+      LogRecord entry,
+      RunAction action,
+      StopCause cause,
+      String agentId,
+      String reason,
+      String issuer) {
     int partitions = source.partitions(Topic.COMMANDS);
     if (partitions > 0) {
       int partition = LogKeys.runPartition(run.id(), partitions);
@@ -44,7 +51,7 @@ final class CommandVerifier {
               ? source.read(run, Topic.COMMANDS, partition)
               : source.readFrom(run, Topic.COMMANDS, partition, last + 1)) {
         for (var next = commands.next(); next.isPresent(); next = commands.next()) {
-          if (asks(next.get(), action, agentId, reason, issuer)) {
+          if (asks(next.get(), action, cause, agentId, reason, issuer)) {
             last = next.get().offset();
             return;
           }
@@ -55,11 +62,17 @@ final class CommandVerifier {
   }
 
   private boolean asks(
-      LogRecord record, RunAction action, String agentId, String reason, String issuer) {
+      LogRecord record,
+      RunAction action,
+      StopCause cause,
+      String agentId,
+      String reason,
+      String issuer) {
     return run.id().equals(record.key())
         && record.value() instanceof RunCommand command
         && command.getRunId().equals(run.id())
         && command.getAction() == action
+        && command.getCause() == cause
         && command.getAgentId().equals(agentId)
         && command.getReason().equals(reason)
         && command.getIssuer().equals(issuer);

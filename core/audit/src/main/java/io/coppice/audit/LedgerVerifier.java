@@ -22,6 +22,7 @@ import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -170,15 +171,23 @@ final class LedgerVerifier implements AutoCloseable {
       case LedgerEvent.Rejected(var rejected) -> rejections.add(new Rejection(record, rejected));
       case LedgerEvent.Stopped(var stopped) -> {
         RunAction action = stopped.getFinishes() ? RunAction.FINISH : RunAction.STOP;
-        commands.verify(record, action, "", stopped.getReason(), stopped.getIssuer());
+        commands.verify(
+            record, action, stopped.getCause(), "", stopped.getReason(), stopped.getIssuer());
         earlyEnd = stopped.getFinishes() ? stopped : null;
       }
       case LedgerEvent.Resumed(var resumed) ->
-          commands.verify(record, RunAction.RESUME, "", resumed.getReason(), resumed.getIssuer());
+          commands.verify(
+              record,
+              RunAction.RESUME,
+              StopCause.OPERATOR,
+              "",
+              resumed.getReason(),
+              resumed.getIssuer());
       case LedgerEvent.Excluded(var excluded) ->
           commands.verify(
               record,
               excluded.getReadmitted() ? RunAction.READMIT : RunAction.EXCLUDE,
+              StopCause.OPERATOR,
               excluded.getAgentId(),
               excluded.getReason(),
               excluded.getIssuer());

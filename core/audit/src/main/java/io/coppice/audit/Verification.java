@@ -86,6 +86,7 @@ public record Verification(
     earlyEnd.ifPresent(
         end ->
             json.putObject("earlyEnd")
+                .put("cause", end.getCause().name())
                 .put("issuer", end.getIssuer())
                 .put("reason", end.getReason()));
     link.ifPresent(checked -> json.put("link", checked));

@@ -76,7 +76,7 @@ public final class Members {
    * The partners of a run who have left, or have a new key. None if the run is not of this
    * coalition.
    */
-  static List<String> gone(Coalition coalition, RunDefinition run) {
+  public static List<String> gone(Coalition coalition, RunDefinition run) {
     Set<ByteBuffer> keys =
         coalition.partners().all().stream()
             .flatMap(partner -> partner.agent().stream())

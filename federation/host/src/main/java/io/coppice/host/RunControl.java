@@ -7,6 +7,7 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommands;
+import io.coppice.schemas.StopCause;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -26,10 +27,12 @@ public record RunControl(EventLog log, RunView view, Duration timeout) {
   /**
    * Writes a command, and waits until the ledger confirms it.
    *
+   * @param cause why the run should stop or finish; {@code OPERATOR} for all other actions
    * @param agent that it is about; empty if it is about the whole run
    * @throws UserError if the run would refuse it, or after the timeout; then it stays in the log
    */
-  public void issue(RunAction action, String agent, String reason) throws InterruptedException {
+  public void issue(RunAction action, StopCause cause, String agent, String reason)
+      throws InterruptedException {
     String id = view.run().id();
     if (view.finished().isPresent()) {
       throw UserError.failed("Run " + id + " is finished.");
@@ -42,7 +45,7 @@ public record RunControl(EventLog log, RunView view, Duration timeout) {
       throw UserError.failed(refusal.get().detail() + advice);
     }
     try {
-      log.command(id, action, agent, reason.strip(), issuer());
+      log.command(id, action, cause, agent, reason.strip(), issuer());
     } catch (IllegalArgumentException e) {
       throw UserError.badInput(e, "--reason: " + e.getMessage());
     }

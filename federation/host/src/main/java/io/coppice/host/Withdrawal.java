@@ -13,6 +13,7 @@ import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
 import java.io.IOException;
@@ -78,11 +79,11 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
       throws InterruptedException {
     RunControl control = new RunControl(log, view, TIMEOUT);
     if (view.refusal(RunAction.STOP, "").isEmpty()) {
-      control.issue(RunAction.STOP, "", RunView.WITHDRAWAL);
+      control.issue(RunAction.STOP, StopCause.WITHDRAWAL, "", "");
     }
     await(view, () -> !view.isUnblinding() || staysBlinded(log, view, gone));
     if (view.refusal(RunAction.FINISH, "").isEmpty()) {
-      control.issue(RunAction.FINISH, "", RunView.WITHDRAWAL);
+      control.issue(RunAction.FINISH, StopCause.WITHDRAWAL, "", "");
     }
     await(
         view, () -> view.finished().isPresent() && view.round(view.lastClosedRound()).isPresent());
@@ -149,6 +150,9 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
         run.definition().getRounds(), run.definition().getTraining().getLearningRate());
     List<String> withData = gone.stream().filter(Role.PARTNER::includes).toList();
     if (!withData.isEmpty()) {
+      out.printf(
+          "Run %1$s keeps the updates that %2$s sent until round %3$d. If a thief may have sent some, end it with 'coppice run finish %1$s', and continue from an earlier run. Partners then use neither run's model.%n",
+          defined.id(), String.join(", ", withData), next - 1);
       out.printf(
           "The other owners are asked first, because comparing the sums of both runs may show the rows of %s.%n",
           String.join(", ", withData));

@@ -21,6 +21,7 @@ import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunContext;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import java.time.Instant;
 import java.util.HashSet;
@@ -178,7 +179,8 @@ final class CentralEvaluator extends RunWorker {
         Topic.COMMANDS,
         log.serdes().commands,
         run.id(),
-        new RunCommand(run.id(), RunAction.FINISH, reason, NAME, Instant.now(), ""));
+        new RunCommand(
+            run.id(), RunAction.FINISH, reason, NAME, Instant.now(), "", StopCause.EARLY_STOPPING));
     LOG.info("run {} should finish: {}", run.id(), reason);
   }
 }

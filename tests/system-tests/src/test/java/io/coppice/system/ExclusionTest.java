@@ -10,6 +10,7 @@ import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Definitions;
 import java.util.List;
@@ -35,7 +36,15 @@ class ExclusionTest {
     cluster.startAgent(run, "agent-1");
     cluster.startAgent(run, "agent-2");
     slow.play(2);
-    cluster.kafka().command(run.id(), RunAction.EXCLUDE, "agent-1", "swapped labels", "ann@desk");
+    cluster
+        .kafka()
+        .command(
+            run.id(),
+            RunAction.EXCLUDE,
+            StopCause.OPERATOR,
+            "agent-1",
+            "swapped labels",
+            "ann@desk");
     RunLog log = cluster.await(run, "the exclusion", l -> !l.events(AgentExcluded.class).isEmpty());
     slow.finish();
     slow.close();

@@ -29,6 +29,7 @@ import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
@@ -233,6 +234,7 @@ class TamperTest {
     Consumer<RunCommand> otherAction = c -> c.setAction(RunAction.RESUME);
     Consumer<RunCommand> otherReason = c -> c.setReason("nothing");
     Consumer<RunCommand> otherIssuer = c -> c.setIssuer("eve@desk");
+    Consumer<RunCommand> otherCause = c -> c.setCause(StopCause.WITHDRAWAL);
     Consumer<RunCommand> otherRun = c -> c.setRunId("another");
     Consumer<LedgerEntry> reason = e -> ((RunStopped) e.getEvent()).setReason("nothing");
     Consumer<LedgerEntry> round = e -> ((RunStopped) e.getEvent()).setRound(0);
@@ -243,6 +245,7 @@ class TamperTest {
         row("other action", stopped, "event", change(stop, otherAction)),
         row("other reason", stopped, "event", change(stop, otherReason)),
         row("other issuer", stopped, "event", change(stop, otherIssuer)),
+        row("other cause", stopped, "event", change(stop, otherCause)),
         row("other run", stopped, "event", change(stop, otherRun)),
         row("no commands", stopped, "event", log -> log.removeTopic(Topic.COMMANDS)),
         row(

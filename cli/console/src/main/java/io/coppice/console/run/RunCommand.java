@@ -67,12 +67,17 @@ public final class RunCommand {
     order.give(
         RunAction.FINISH,
         "",
-        (view, out) ->
-            out.printf(
-                "Run %s is finished after %d of %s.%n",
-                view.run().id(),
-                view.lastClosedRound() + 1,
-                Figures.count(view.run().lastRound() + 1, "round")));
+        (view, out) -> {
+          out.printf(
+              "Run %s is finished after %d of %s.%n",
+              view.run().id(),
+              view.lastClosedRound() + 1,
+              Figures.count(view.run().lastRound() + 1, "round"));
+          if (view.isInterrupted() && view.lastClosedRound() >= 0) {
+            out.println(
+                "One of its members was withdrawn, so partners use its model only if they accept it.");
+          }
+        });
   }
 
   @Command(name = "resume", mixinStandardHelpOptions = true)

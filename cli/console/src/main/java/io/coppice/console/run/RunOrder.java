@@ -1,14 +1,19 @@
 package io.coppice.console.run;
 
 import io.coppice.common.user.UserError;
+import io.coppice.host.Members;
 import io.coppice.host.RunControl;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.relay.Coalition;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
+import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.service.ClusterOptions;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.BiConsumer;
 import picocli.CommandLine.ArgGroup;
@@ -53,8 +58,29 @@ final class RunOrder {
     }
     try (RunView view = new RunView(log, TrainingPlans.require(found))) {
       new RunControl(log, view.readHistory(), Duration.ofSeconds(timeoutSeconds))
-          .issue(action, agent, reason);
+          .issue(
+              action,
+              action == RunAction.FINISH ? causeOfEnd(view) : StopCause.OPERATOR,
+              agent,
+              reason);
       tell.accept(view, out);
     }
+  }
+
+  /**
+   * The operator must finish some runs by hand after a withdrawal, such as those with noise. Their
+   * models have that member's updates, too, so partners must learn the cause.
+   */
+  private StopCause causeOfEnd(RunView view) {
+    boolean lacksMember =
+        cluster
+            .clientConfigFile()
+            .flatMap(file -> Coalition.find(file.toAbsolutePath().getParent()))
+            .or(() -> Coalition.find(Path.of(Coalition.DEFAULT_DIRECTORY)))
+            .filter(coalition -> !Members.gone(coalition, view.run()).isEmpty())
+            .isPresent();
+    return lacksMember
+        ? StopCause.WITHDRAWAL
+        : view.stopped().map(RunStopped::getCause).orElse(StopCause.OPERATOR);
   }
 }

@@ -43,6 +43,7 @@ import io.coppice.schemas.RoundEvaluated;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.Topic;
@@ -410,7 +411,10 @@ class RunViewTest {
     RunState state = new RunState(run);
     RunView view = unfinished(run, state, earlier, evaluations);
     if (!state.isOver()) {
-      ledger(view, state, new RunStopped(state.round(), "", "", Instant.EPOCH, true));
+      ledger(
+          view,
+          state,
+          new RunStopped(state.round(), "", "", Instant.EPOCH, true, StopCause.OPERATOR));
     }
     ledger(view, state, state.finishing(Instant.EPOCH.plusSeconds(99), ByteBuffer.allocate(0)));
     return view;

@@ -7,6 +7,7 @@ import io.coppice.common.PlainText;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import java.util.List;
 import java.util.Locale;
 
@@ -84,6 +85,7 @@ public final class EventText {
    */
   public static String of(RunStopped stopped) {
     return (stopped.getFinishes() ? "finished early" : "stopped")
+        + (stopped.getCause() == StopCause.WITHDRAWAL ? " after a member's withdrawal" : "")
         + by(stopped.getIssuer(), stopped.getReason());
   }
 

@@ -19,6 +19,7 @@ import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunCommands;
 import io.coppice.schemas.SchemaRegistry;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateSubmitted;
@@ -303,13 +304,14 @@ public record EventLog(
   /** Sends a run a command that concerns no single agent, such as stop or resume. */
   public void command(String runId, RunAction action, String reason, String issuer)
       throws InterruptedException {
-    command(runId, action, "", reason, issuer);
+    command(runId, action, StopCause.OPERATOR, "", reason, issuer);
   }
 
   /**
    * Asks a run to do something. The aggregator answers in the ledger, or in {@code rejects} if it
    * refuses.
    *
+   * @param cause why the run should stop or finish; {@code OPERATOR} for all other actions
    * @param agentId the agent to exclude or readmit; otherwise empty
    * @param reason for people; may be empty, at most {@value RunCommands#MAX_REASON_CHARS}
    *     characters
@@ -317,11 +319,18 @@ public record EventLog(
    *     RunCommands#MAX_ISSUER_CHARS} characters
    * @throws IllegalArgumentException if there is no such run, or a text is too long
    */
-  public void command(String runId, RunAction action, String agentId, String reason, String issuer)
+  public void command(
+      String runId, RunAction action, StopCause cause, String agentId, String reason, String issuer)
       throws InterruptedException {
     RunCommand command =
         new RunCommand(
-            runId, action, reason, issuer, Instant.now().truncatedTo(ChronoUnit.MILLIS), agentId);
+            runId,
+            action,
+            reason,
+            issuer,
+            Instant.now().truncatedTo(ChronoUnit.MILLIS),
+            agentId,
+            cause);
     Failures.throwIf(RunCommands.fault(command), IllegalArgumentException::new);
     checkArgument(!find(Optional.of(runId)).isEmpty(), "There is no run %s.", runId);
     try (TransactionalWriter writer = operatorWriter(runId)) {

@@ -33,6 +33,7 @@ import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.testing.Definitions;
@@ -507,11 +508,11 @@ class RunStateTest {
   }
 
   private void stop() {
-    apply(new RunStopped(run.round(), "", "", OPENED, false));
+    apply(new RunStopped(run.round(), "", "", OPENED, false, StopCause.OPERATOR));
   }
 
   private void endEarly() {
-    apply(new RunStopped(run.round(), "", "", OPENED, true));
+    apply(new RunStopped(run.round(), "", "", OPENED, true, StopCause.OPERATOR));
   }
 
   private void resume() {

@@ -133,6 +133,7 @@ public final class RunJson {
   private static ObjectNode of(RunStopped stopped) {
     return JSON.createObjectNode()
         .put("round", stopped.getRound())
+        .put("cause", stopped.getCause().name())
         .put("issuer", stopped.getIssuer())
         .put("reason", stopped.getReason())
         .put("at", stopped.getStoppedAt().toString());

@@ -46,6 +46,7 @@ import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
@@ -85,9 +86,6 @@ public final class RunView implements AutoCloseable {
   /** The caveat to show beside the score of a round that {@link #isChosenByScore}. */
   public static final String CHOSEN_BY_SCORE =
       "The same test data chose the round, so expect a slightly lower score on new data.";
-
-  /** The reason in the ledger's entry that ends a run which {@link #isInterrupted}. */
-  public static final String WITHDRAWAL = "a partner was withdrawn";
 
   /**
    * A model counts as about as small as the last one if its density is at most this many times as
@@ -688,12 +686,9 @@ public final class RunView implements AutoCloseable {
     return Optional.ofNullable(earlyEnd);
   }
 
-  /**
-   * Whether the withdrawal of a partner has ended the run early, so that a new run continues it.
-   */
+  /** Whether the run has ended early because the key of a member was withdrawn or replaced. */
   public boolean isInterrupted() {
-    return earlyEnd().filter(end -> end.getReason().equals(WITHDRAWAL)).isPresent()
-        && lastClosedRound() < run.lastRound();
+    return earlyEnd != null && earlyEnd.getCause() == StopCause.WITHDRAWAL;
   }
 
   /** The run's last event; empty before it. The last evaluation may come later, or never. */

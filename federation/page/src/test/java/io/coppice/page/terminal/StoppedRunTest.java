@@ -23,6 +23,7 @@ import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunResumed;
 import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrustedRecords;
@@ -67,7 +68,13 @@ class StoppedRunTest {
             run,
             new RunAccepted(ContentDigest.of(run.definition()), Instant.EPOCH));
         RunStopped stop =
-            new RunStopped(-1, "the lab\u001b[2J\nmoves", "ann@desk", Instant.EPOCH, false);
+            new RunStopped(
+                -1,
+                "the lab\u001b[2J\nmoves",
+                "ann@desk",
+                Instant.EPOCH,
+                false,
+                StopCause.OPERATOR);
         append(writer, log.serdes(), run, stop);
         awaitStopped(view, true);
         assertThat(view.stopped()).contains(stop);
@@ -164,7 +171,8 @@ class StoppedRunTest {
 
   @Test
   void stopWithoutIssuerAndReasonIsOneWord() {
-    assertThat(EventText.of(new RunStopped(3, "", "", Instant.EPOCH, false))).isEqualTo("stopped");
+    assertThat(EventText.of(new RunStopped(3, "", "", Instant.EPOCH, false, StopCause.OPERATOR)))
+        .isEqualTo("stopped");
   }
 
   private static void append(
