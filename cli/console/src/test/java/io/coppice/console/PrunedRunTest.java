@@ -13,7 +13,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
-import io.coppice.run.view.RunView;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.io.File;
@@ -63,10 +63,10 @@ class PrunedRunTest {
     CommandRun.output("model", "export", "--dir", directory, "--out", onnx);
 
     assertThat(demo)
-        .contains("no better AUC than 0.7500", RunView.CHOSEN_BY_SCORE, "What pruning saved");
+        .contains("no better AUC than 0.7500", ResultChoice.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(Path.of(onnx + ".card.html"))
         .content()
-        .contains("What pruning saved", RunView.CHOSEN_BY_SCORE);
+        .contains("What pruning saved", ResultChoice.CHOSEN_BY_SCORE);
     JsonNode savings = JSON.readTree(new File(onnx + ".card.json")).get("pruning");
     assertThat(Files.size(onnx))
         .isEqualTo(savings.at("/rows/3/pruned").asLong())
@@ -143,7 +143,7 @@ class PrunedRunTest {
 
     assertThat(demo)
         .contains("from round 0. The partners' validation chose it.", "64 neurons per layer")
-        .doesNotContain(RunView.CHOSEN_BY_SCORE, "What pruning saved");
+        .doesNotContain(ResultChoice.CHOSEN_BY_SCORE, "What pruning saved");
     assertThat(CommandRun.output("audit", "verify", "--dir", directory)).contains("is verified");
   }
 

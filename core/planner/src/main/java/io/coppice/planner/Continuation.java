@@ -59,6 +59,7 @@ import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.TrainingRun;
@@ -193,7 +194,7 @@ public final class Continuation {
         level == Assessment.Level.USELESS
             || level == Assessment.Level.DOUBTFUL
             || (level == Assessment.Level.WORSE
-                && view.bestRound().filter(best -> best.round() < 0).isPresent());
+                && ResultChoice.of(view).best().filter(best -> best.round() < 0).isPresent());
     Optional<String> before = view.run().continuesFrom().map(EarlierRound::getRun);
     return among.stream()
         .filter(other -> isInVain && before.equals(Optional.of(other.run().id())))

@@ -23,6 +23,7 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
@@ -63,7 +64,7 @@ final class NextRun {
    * @param id of the new run; if that exists, the same round is chosen again
    */
   NextRun(EventLog log, String from, Optional<String> id) throws InterruptedException {
-    this(log, from, id, RunView::bestTrainedRound);
+    this(log, from, id, view -> ResultChoice.of(view).bestTrained());
   }
 
   /** Continues from a run's last closed round, even if an earlier one was better. */

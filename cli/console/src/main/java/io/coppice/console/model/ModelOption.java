@@ -14,6 +14,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -102,7 +103,7 @@ final class ModelOption {
     RunView view = RunView.of(log, run).settled(log);
     boolean hasBest = view.finished().isPresent() && !view.isArchived();
     Optional<Integer> best =
-        hasBest ? view.bestRound().map(RoundProgress::round) : Optional.empty();
+        hasBest ? ResultChoice.of(view).best().map(RoundProgress::round) : Optional.empty();
     return ModelCard.of(fold(log, run, Optional.ofNullable(round).or(() -> best)), log, view);
   }
 

@@ -29,6 +29,7 @@ import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.PruningSavings;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -92,14 +93,14 @@ public final class ResultCommand extends Subcommand {
             directory + " exists already: remove it, or choose another directory with --out.");
       }
       Path proof = directory.resolve("proof");
-      Verified verified = verify(open, run, view.resultRound(), proof);
+      Verified verified = verify(open, run, ResultChoice.of(view).round(), proof);
       if (!verified.run().head().equals(view.seal())) {
         throw UserError.failed(
             "Run %s is NOT verified: its ledger has changed between two reads.", run.id());
       }
       PrivacyGuarantee.bundleWarning(run, proof).ifPresent(out::println);
       view.validation().prove(verified.run().scores());
-      Optional<RoundProgress> best = view.bestRound();
+      Optional<RoundProgress> best = ResultChoice.of(view).best();
       out.printf("Run %s is verified. Its seal is %s.%n", run.id(), verified.run().head());
       view.protection().ofModel().forEach(out::println);
       if (!run.algorithm().trainsNetwork()) {
@@ -108,7 +109,7 @@ public final class ResultCommand extends Subcommand {
             .ifPresent(out::println);
         return;
       }
-      Optional<Diagnostic> doubt = doubt(open, run, view.resultRound());
+      Optional<Diagnostic> doubt = doubt(open, run, ResultChoice.of(view).round());
       doubt.ifPresent(out::println);
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);
@@ -120,7 +121,8 @@ public final class ResultCommand extends Subcommand {
         return;
       }
       TrainedModel model =
-          TrainedModels.of(open.log(), run, modelAfter(view.resultRound(), verified, open, run));
+          TrainedModels.of(
+              open.log(), run, modelAfter(ResultChoice.of(view).round(), verified, open, run));
       Path file = directory.resolve("model.onnx");
       ModelCard card =
           precision
@@ -209,9 +211,10 @@ public final class ResultCommand extends Subcommand {
 
   /** Has the last word. A useless model fails the command, so that no script installs it. */
   private void assess(RunView view) {
-    view.whyNotHighest().ifPresent(out::println);
-    if (view.bestRound().filter(best -> view.isChosenByScore(best.round())).isPresent()) {
-      out.println(RunView.CHOSEN_BY_SCORE);
+    ResultChoice choice = ResultChoice.of(view);
+    choice.whyNotHighest().ifPresent(out::println);
+    if (choice.isChosenByScore(choice.round())) {
+      out.println(ResultChoice.CHOSEN_BY_SCORE);
     }
     if (view.run().decisions().contains(0)) {
       details()
@@ -242,7 +245,7 @@ public final class ResultCommand extends Subcommand {
 
   /** Only PyTorch can compute such a network, so it also gives it the weights. */
   private void explainWeights(RunView view, Optional<RoundProgress> best, Path proof) {
-    int round = view.resultRound();
+    int round = ResultChoice.of(view).round();
     out.printf(
         "The %s model is that after round %d%s. %s has its weights, and everything that proves it."
             + " In Python:%n  coppice.open(\"%s\").load(model, %d)%n",

@@ -10,6 +10,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -89,10 +90,12 @@ final class RunWatchCommand extends Subcommand {
     out.printf("Run %s is finished.%n", run.id());
     Assessment assessment = Assessment.of(view);
     if (run.algorithm().trainsNetwork() && assessment.level() != Assessment.Level.USELESS) {
-      view.bestRound()
+      ResultChoice choice = ResultChoice.of(view);
+      choice
+          .best()
           .flatMap(RoundProgress::verdict)
           .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
-      view.whyNotHighest().ifPresent(out::println);
+      choice.whyNotHighest().ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);

@@ -13,6 +13,7 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.run.view.MaskSize;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
@@ -95,12 +96,14 @@ record Summary(
   }
 
   private static Optional<MetricsSummary> best(RunView view) {
-    return view.bestRound()
+    return ResultChoice.of(view)
+        .best()
         .filter(best -> best.round() < view.lastClosedRound())
         .flatMap(RoundProgress::verdict);
   }
 
   void print(RunView view, PrintWriter out, PrintWriter details) {
+    ResultChoice choice = ResultChoice.of(view);
     Optional<MetricsSummary> best = best(view);
     Optional<MetricsSummary> verdict = verdict(view);
     out.printf(
@@ -112,19 +115,16 @@ record Summary(
             out.printf(
                 "That is the best model, from round %d. %s%n",
                 found.round(),
-                view.isChosenByValidation()
+                choice.isByValidation()
                     ? "The partners' validation chose it."
-                    : RunView.CHOSEN_BY_SCORE));
-    view.whyNotHighest().ifPresent(out::println);
+                    : ResultChoice.CHOSEN_BY_SCORE));
+    choice.whyNotHighest().ifPresent(out::println);
     view.validatedResult().ifPresent(out::println);
     verdict
         .flatMap(MetricsSummary::recall)
         .ifPresent(recall -> out.printf("Recall: %s.%n", recall));
     view.protection().ofModel().forEach(details::println);
-    view.bestRound()
-        .map(RoundProgress::mask)
-        .or(view::mask)
-        .ifPresent(mask -> print(view, mask, out));
+    choice.best().map(RoundProgress::mask).or(view::mask).ifPresent(mask -> print(view, mask, out));
     (savings.rows().isEmpty() ? out : details)
         .printf(
             "All agents together sent %s and read %s, in %s.%n",

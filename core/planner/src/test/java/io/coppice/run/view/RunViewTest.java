@@ -17,6 +17,7 @@ import io.coppice.run.EvaluationRecords;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
+import io.coppice.run.view.ResultChoice.Reason;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AgentPresent;
@@ -373,7 +374,7 @@ class RunViewTest {
           new MetricEntry(
               "run", EvaluationRecords.toLog(run, round, "evaluator", evaluation, 1, 0)));
     }
-    assertThat(view.bestRound()).map(RoundProgress::round).contains(1);
+    assertThat(ResultChoice.of(view).best()).map(RoundProgress::round).contains(1);
   }
 
   /** On 100 samples of each of two classes. */
@@ -451,7 +452,7 @@ class RunViewTest {
     RunView bad = finished("bad", good, right(83, 83, 0.41), right(80, 80, 0.51));
     List<RunView> all = List.of(good, bad);
 
-    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(ResultChoice.of(bad).best()).map(RoundProgress::round).contains(-1);
     assertThat(RunJson.of(bad).get("warning").asText())
         .startsWith("The run made the model worse: accuracy from 0.8300 to 0.8000");
     assertThat(Continuation.find("last", all, Optional.of("good"))).as("settings").isSameAs(bad);
@@ -465,7 +466,9 @@ class RunViewTest {
     RunView good = finished("good", null, right(83, 83, 0.41));
     RunView next = finished("next", good, right(83, 83, 0.41), right(80, 80, 0.42));
 
-    assertThat(next.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(ResultChoice.of(next).best()).map(RoundProgress::round).contains(-1);
+    assertThat(ResultChoice.of(next).reason()).isEqualTo(Reason.INITIAL_MODEL);
+    assertThat(ResultChoice.of(good).reason()).isEqualTo(Reason.HIGHEST_SCORE);
     assertThat(Assessment.of(next).level()).isEqualTo(Assessment.Level.NO_GAIN);
     assertThat(Continuation.source("last", List.of(good, next), next)).isSameAs(next);
   }
@@ -485,8 +488,8 @@ class RunViewTest {
     RunView next = finished("next", good, rightOfThree(83, 0.41), rightOfThree(80, 0.42));
     RunView bad = finished("bad", good, rightOfThree(83, 0.41), rightOfThree(70, 0.6));
 
-    assertThat(next.bestRound()).map(RoundProgress::round).contains(0);
-    assertThat(bad.bestRound()).map(RoundProgress::round).contains(-1);
+    assertThat(ResultChoice.of(next).best()).map(RoundProgress::round).contains(0);
+    assertThat(ResultChoice.of(bad).best()).map(RoundProgress::round).contains(-1);
   }
 
   @Test
@@ -555,7 +558,9 @@ class RunViewTest {
     TrainingPlan run = TrainingPlan.of(definition.build(), 42);
     Evaluation best = right(95, 95, 0.2);
 
-    assertThat(play(run, null, best, best, best, right(80, 80, 0.4)).resultRound()).isEqualTo(3);
+    assertThat(ResultChoice.of(play(run, null, best, best, best, right(80, 80, 0.4))))
+        .extracting(ResultChoice::round, ResultChoice::reason)
+        .containsExactly(3, Reason.FINAL_MASK);
     assertThat(Assessment.of(play(run, null, best, best)).text()).contains("still has probes");
 
     definition.getPruning().setTargetDensity(0.5);
@@ -584,23 +589,29 @@ class RunViewTest {
   void aSmallModelWinsUnlessALargerOneIsClearlyBetter() {
     RunView close =
         cut(right(92, 92, 0.3), right(92, 92, 0.2), right(90, 90, 0.3), right(89, 89, 0.3));
-    assertThat(close.bestRound())
+    assertThat(ResultChoice.of(close).best())
         .as("round 1 was cut after its test")
         .map(RoundProgress::round)
         .contains(2);
     assertThat(Assessment.of(close).diagnostic()).isEmpty();
-    assertThat(close.whyNotHighest())
+    assertThat(ResultChoice.of(close).whyNotHighest())
         .contains("Round 1 had accuracy 0.9200, but its model was pruned right after that test.");
-    assertThat(cut(right(92, 92, 0.3), right(90, 90, 0.3), right(90, 90, 0.3)).whyNotHighest())
+    assertThat(
+            ResultChoice.of(cut(right(92, 92, 0.3), right(90, 90, 0.3), right(90, 90, 0.3)))
+                .whyNotHighest())
         .contains(
             "Round 0 had accuracy 0.9200, but its model was larger (density 1.0000), and not clearly better.");
-    assertThat(cut(right(90, 90, 0.3), right(90, 90, 0.3), right(92, 92, 0.3)).whyNotHighest())
+    assertThat(
+            ResultChoice.of(cut(right(90, 90, 0.3), right(90, 90, 0.3), right(92, 92, 0.3)))
+                .whyNotHighest())
         .isEmpty();
-    assertThat(close.isChosenByScore(2)).isTrue();
-    assertThat(close.isChosenByScore(3)).isFalse();
+    assertThat(ResultChoice.of(close).reason()).isEqualTo(Reason.PRUNED_AFTER_TEST);
+    assertThat(ResultChoice.of(close).isChosenByScore(2)).isTrue();
+    assertThat(ResultChoice.of(close).isChosenByScore(3)).isFalse();
 
     RunView harmed = cut(right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
-    assertThat(harmed.bestRound()).map(RoundProgress::round).contains(0);
+    assertThat(ResultChoice.of(harmed).best()).map(RoundProgress::round).contains(0);
+    assertThat(ResultChoice.of(harmed).reason()).isEqualTo(Reason.PRUNED_AFTER_TEST);
     assertThat(Assessment.of(harmed).diagnostic().orElseThrow().toString())
         .startsWith(
             "Warning: The model has not recovered from pruning: accuracy from 0.9300 to 0.8000")
@@ -611,7 +622,8 @@ class RunViewTest {
   void aSizeLimitRulesOutLargerModelsHoweverGoodTheyAre() {
     RunView harmed = cutTo(280L, 3, right(92, 92, 0.3), right(93, 93, 0.3), right(80, 80, 0.5));
 
-    assertThat(harmed.resultRound()).isEqualTo(2);
+    assertThat(ResultChoice.of(harmed).round()).isEqualTo(2);
+    assertThat(ResultChoice.of(harmed).reason()).isEqualTo(Reason.PRUNED_AFTER_TEST);
     assertThat(Assessment.of(harmed).text())
         .contains("from 0.9300 to 0.8000", "a larger size limit");
   }
@@ -661,7 +673,7 @@ class RunViewTest {
             ranked(0.56, 8900, 0),
             ranked(0.65, 8890, 0),
             ranked(0.64, 8900, 0));
-    assertThat(view.resultRound()).isEqualTo(2);
+    assertThat(ResultChoice.of(view).round()).isEqualTo(2);
     assertThat(view.newestVerdict().orElseThrow().scoreName()).isEqualTo("AUC");
     assertThat(Assessment.of(view).text()).as("pruning is not to blame").isEmpty();
   }
@@ -670,7 +682,9 @@ class RunViewTest {
   void aGoodRankingDoesNotExcuseWrongAnswers() {
     Evaluation good = ranked(0.98, 8800, 1000);
     Evaluation shifted = ranked(0.99, 3000, 1100);
-    assertThat(finished("run", null, shifted, good).resultRound()).isEqualTo(1);
+    assertThat(ResultChoice.of(finished("run", null, shifted, good)))
+        .extracting(ResultChoice::round, ResultChoice::reason)
+        .containsExactly(1, Reason.ACCURACY);
     assertThat(Assessment.of(cut(good, good, shifted)).text())
         .contains("accuracy from 0.9800 to 0.4100");
   }

@@ -89,7 +89,7 @@ public record Assessment(Level level, String text) {
     if (!plan.startsSparse() || run.finished().isEmpty() || run.lastClosedRound() < 0) {
       return "";
     }
-    if (plan.decisions().contains(run.resultRound() + 1)) {
+    if (plan.decisions().contains(ResultChoice.of(run).round() + 1)) {
       return "The model is from before the last pruning decision, so it still has probes (weights on trial), and may exceed its density.";
     }
     Double wanted = plan.definition().getPruning().getTargetDensity();
@@ -170,7 +170,8 @@ public record Assessment(Level level, String text) {
               "Some validation sums are impossible, so a partner or a keeper sends wrong numbers."
                   + ADVICE));
     }
-    int round = run.bestTrainedRound().map(RoundProgress::round).orElse(run.lastClosedRound());
+    int round =
+        ResultChoice.of(run).bestTrained().map(RoundProgress::round).orElse(run.lastClosedRound());
     boolean wasValidated =
         curve.newest().isPresent() || run.run().definition().getEarlierError() != null;
     if (run.run().validatesEachRound() && curve.near(round).isEmpty() && wasValidated) {
@@ -246,7 +247,7 @@ public record Assessment(Level level, String text) {
   }
 
   private static Optional<Assessment> uncalibrated(RunView run) {
-    int round = run.resultRound();
+    int round = ResultChoice.of(run).round();
     boolean isBiased =
         run.run().definition().getPrivacy().getCalibrationRounds() > 0
             && round >= 0
@@ -299,7 +300,8 @@ public record Assessment(Level level, String text) {
   }
 
   private static Assessment ofTests(RunView run) {
-    MetricsSummary best = run.bestRound().flatMap(RoundProgress::verdict).orElse(null);
+    ResultChoice choice = ResultChoice.of(run);
+    MetricsSummary best = choice.best().flatMap(RoundProgress::verdict).orElse(null);
     if (best == null) {
       return new Assessment(Level.UNTESTED, "The model was not tested, so it may be useless.");
     }
@@ -307,13 +309,13 @@ public record Assessment(Level level, String text) {
     if (last.round() < run.lastClosedRound()) {
       return new Assessment(Level.UNTESTED, "The last model was not tested yet.");
     }
-    Assessment overall = of(run.comparableStart(), best, last, run.testedRounds().size());
+    Assessment overall = of(choice.comparableStart(), best, last, run.testedRounds().size());
     if (overall.level == Level.USELESS && cropsPhotos(run.run())) {
       return overall.and(
           Level.USELESS,
           "It sees only the middle of each photo; if the classes differ at the sides, add --set data.pictures.fit=stretch.");
     }
-    return harmOfPruning(run, best)
+    return harmOfPruning(run.run(), choice, best)
         .map(harm -> overall.and(Level.OVERPRUNED, harm))
         .orElse(overall);
   }
@@ -324,17 +326,17 @@ public record Assessment(Level level, String text) {
         && !run.dataSpec().classes().contains(Images.BACKGROUND);
   }
 
-  private static Optional<String> harmOfPruning(RunView run, MetricsSummary best) {
-
-    RoundProgress round = run.bestSmallRound().orElseThrow();
+  private static Optional<String> harmOfPruning(
+      TrainingPlan run, ResultChoice choice, MetricsSummary best) {
+    RoundProgress round = choice.bestSmall().orElseThrow();
     MetricsSummary small = round.verdict().orElseThrow();
-    Optional<MetricsSummary> larger = run.bestLargerVerdict();
-    if (round.mask().density() == 1 || (larger.isEmpty() && !run.addsClasses())) {
+    Optional<MetricsSummary> larger = choice.bestLarger();
+    if (round.mask().density() == 1 || (larger.isEmpty() && !choice.addsClasses())) {
       return Optional.empty();
     }
     if (larger.filter(small::scoresClearlyBelow).isPresent()) {
       String kept =
-          best.round() == small.round() || run.isChosenByValidation()
+          best.round() == small.round() || choice.isByValidation()
               ? ""
               : " The best model is therefore the larger one %s."
                   .formatted(
@@ -343,7 +345,7 @@ public record Assessment(Level level, String text) {
           "The model has not recovered from pruning"
               + fall(larger.get(), small)
               + kept
-              + remedy(run.run()));
+              + remedy(run));
     }
     List<String> lost = small.lostClasses(larger);
     return unless(
@@ -353,7 +355,7 @@ public record Assessment(Level level, String text) {
         larger.isPresent()
             ? "a larger model of this run found clearly more"
             : "it was pruned before classes were added",
-        remedy(run.run()));
+        remedy(run));
   }
 
   private static String remedy(TrainingPlan run) {

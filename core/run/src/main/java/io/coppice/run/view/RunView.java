@@ -19,7 +19,6 @@ import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.EvaluationRecords;
-import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
@@ -58,7 +57,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -82,24 +80,6 @@ import java.util.stream.Stream;
  * and agent, so it stays small even for long runs and large networks. Used by one thread.
  */
 public final class RunView implements AutoCloseable {
-
-  /** The caveat to show beside the score of a round that {@link #isChosenByScore}. */
-  public static final String CHOSEN_BY_SCORE =
-      "The same test data chose the round, so expect a slightly lower score on new data.";
-
-  /**
-   * A model counts as about as small as the last one if its density is at most this many times as
-   * high.
-   */
-  private static final double LARGER = 1.1;
-
-  /**
-   * Orders evaluations from worst to best: by score, then by loss, and then the later round wins.
-   */
-  private static final Comparator<MetricsSummary> BY_SCORE =
-      Comparator.comparingDouble(MetricsSummary::score)
-          .thenComparingDouble(verdict -> -verdict.loss())
-          .thenComparingInt(MetricsSummary::round);
 
   /** The state of a run. */
   public enum Standing {
@@ -187,6 +167,7 @@ public final class RunView implements AutoCloseable {
   private final Map<String, String> versions = new HashMap<>();
 
   private final SortedSet<Integer> skipped = new TreeSet<>();
+  private Optional<TrainingPlan> earlier = Optional.empty();
   private boolean isArchived;
   private RoundOpened opened;
   private RunStopped stopped;
@@ -609,16 +590,13 @@ public final class RunView implements AutoCloseable {
 
   /** What the partners' validation says about the result, as a sentence. */
   public Optional<String> validatedResult() {
-    return (run.validatesEachRound() ? validation.near(resultRound()) : validation.newest())
+    return (run.validatesEachRound()
+            ? validation.near(ResultChoice.of(this).round())
+            : validation.newest())
         .map(
             score ->
                 "On rows that the partners held out: %s after round %d, where 0 is perfect and 1 is guessing."
                     .formatted(validation.text(score), score.round()));
-  }
-
-  /** Whether the best round is chosen by validation scores, instead of test scores. */
-  public boolean isChosenByValidation() {
-    return validation.bestRound(lastClosedRound()).isPresent();
   }
 
   public Outages outages() {
@@ -856,84 +834,23 @@ public final class RunView implements AutoCloseable {
     return round(last).or(() -> round(last - 1)).filter(round -> round.round() >= 0);
   }
 
-  /**
-   * The round whose model to use. That is {@link #bestTrainedRound}, or round -1 if the initial
-   * model is better. Empty if no round was evaluated.
-   */
-  public Optional<RoundProgress> bestRound() {
-    return bestTrainedRound().map(best -> best.verdict().flatMap(this::startIfBetter).orElse(best));
-  }
-
-  private Optional<RoundProgress> startIfBetter(MetricsSummary trained) {
-    MaskSize mask = masks.get(0);
-    boolean mayKeepUncut = mayBeCutUnasked() && !cutsToSizeLimit();
-    return comparableStart()
-        .filter(
-            start ->
-                trained.isWorseThan(start)
-                    || (isSmall(mask)
-                        && !addsClasses()
-                        && !isChosenByValidation()
-                        && start.beats(trained)))
-        .or(() -> firstVerdict().filter(start -> mayKeepUncut && trained.scoresClearlyBelow(start)))
-        .map(start -> new RoundProgress(-1, 0, 0, Optional.of(start), mask, 0, 0, 0, 0, 0));
-  }
-
-  /**
-   * Whether the run may have pruned an imported model although nobody asked for that, as private
-   * runs do by default.
-   */
-  private boolean mayBeCutUnasked() {
-    return run.isPrivate() && run.continuesFrom().isEmpty() && masks.containsKey(0);
-  }
-
-  /**
-   * The test scores of the initial model, as a baseline for the trained one. Empty if the run was
-   * meant to shrink that model, because a lower score is then expected.
-   */
-  Optional<MetricsSummary> comparableStart() {
-    if (firstVerdict().isEmpty() || run.firstRound() != 0 || !masks.containsKey(0)) {
-      return Optional.empty();
+  /** The run whose model this one continues from; empty if there is none, or the log lacks it. */
+  Optional<TrainingPlan> earlier() {
+    if (earlier.isEmpty()) { // otherwise each call would read all definitions again
+      earlier =
+          run.continuesFrom()
+              .flatMap(
+                  from ->
+                      all.get().stream()
+                          .filter(other -> other.id().equals(from.getRun()))
+                          .findFirst());
     }
-    return isSmall(masks.get(0)) || cutsAgain() ? firstVerdict() : Optional.empty();
+    return earlier;
   }
 
-  /**
-   * Whether the run adds classes to an earlier run's model. Its initial model never predicts them,
-   * which older test data would not show.
-   */
-  boolean addsClasses() {
-    return earlier().anyMatch(other -> !other.layout().equals(run.layout()));
-  }
-
-  private Stream<TrainingPlan> earlier() {
-    return run.continuesFrom().stream()
-        .flatMap(from -> all.get().stream().filter(other -> other.id().equals(from.getRun())));
-  }
-
-  /**
-   * Whether the run regrows the neurons and channels of an earlier run's model, only to prune them
-   * back to about the same size.
-   */
-  private boolean cutsAgain() {
-    Double cost = run.definition().getPruning().getTargetCost();
-    return cost != null
-        && earlier()
-            .map(TrainingPlan::definition)
-            .anyMatch(
-                other ->
-                    other.getPruning().getTargetCost() == null
-                        ? ImportedNetwork.density(other) < 1 // that run kept an earlier run's mask
-                        : other.getPruning().getTargetCost() <= LARGER * cost);
-  }
-
-  private boolean isSmall(MaskSize mask) {
-    return isSmall(mask.density());
-  }
-
-  private boolean isSmall(double density) {
-    double last = newestClosedRound().map(round -> round.mask().density()).orElse(1.0);
-    return density <= (cutsToSizeLimit() ? last : LARGER * last);
+  /** The mask of round 0; empty until it is published. */
+  Optional<MaskSize> firstMask() {
+    return Optional.ofNullable(masks.get(0));
   }
 
   /** Whether the run has trained, but was ended before pruning had reached the size limit. */
@@ -951,154 +868,15 @@ public final class RunView implements AutoCloseable {
    * Whether the run prunes until the model fits a size limit. Then no model with more weights than
    * the last one fits.
    */
-  private boolean cutsToSizeLimit() {
+  boolean cutsToSizeLimit() {
     return SizeLimit.of(run.definition()).isSet()
         && MaskPolicy.find(run.definition())
             .filter(policy -> policy.uses(Settings.MAX_SIZE))
             .isPresent();
   }
 
-  /**
-   * The trained round whose model to use. If validation chooses it, that round may lack a test
-   * score. Otherwise it is the {@link #bestSmallRound}, unless a larger model scores clearly higher
-   * and no size limit forbids it. Empty if no round was evaluated.
-   */
-  public Optional<RoundProgress> bestTrainedRound() {
-    if (isChosenByValidation()) {
-      // Without test data, the last model has no score at all, so take the last validated one.
-      return validation
-          .bestRound(lastClosedRound())
-          .map(
-              best ->
-                  newestVerdict().isPresent() ? best : validation.near(best).orElseThrow().round())
-          .flatMap(this::round);
-    }
-    Optional<RoundProgress> small = bestSmallRound();
-    return best(eligibleRounds().stream().filter(RunView::isAsTested))
-        .filter(
-            best ->
-                small.isPresent()
-                    && !cutsToSizeLimit()
-                    && small.get().verdict().get().scoresClearlyBelow(best.verdict().get()))
-        .or(() -> small);
-  }
-
-  /** The best of the models that are about as small as the last one. */
-  Optional<RoundProgress> bestSmallRound() {
-    List<RoundProgress> tested = eligibleRounds();
-    if (!tested.isEmpty() && tested.getLast().round() >= run.trainingRounds()) {
-      return Optional.of(tested.getLast()); // only the last model is validated and calibrated
-    }
-    List<RoundProgress> small = tested.stream().filter(round -> isSmall(round.mask())).toList();
-    return best(small.stream().filter(RunView::isAsTested)).or(() -> best(small.stream()));
-  }
-
-  /** The best evaluation of a model that was clearly larger than the last one. */
-  Optional<MetricsSummary> bestLargerVerdict() {
-    return Stream.concat(
-            comparableStart().isEmpty() ? firstVerdict().stream() : Stream.empty(),
-            eligibleRounds().stream().flatMap(round -> round.verdict().stream()))
-        .filter(verdict -> !isSmall(verdict.evaluated().getDensity()))
-        .max(BY_SCORE);
-  }
-
-  /**
-   * Says why the round with the highest test score is not the {@link #bestRound}. Empty if it is,
-   * or if the two scores look the same.
-   */
-  public Optional<String> whyNotHighest() {
-    MetricsSummary chosen = bestRound().flatMap(RoundProgress::verdict).orElse(null);
-    return testedRounds().stream()
-        .max(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE))
-        .filter(top -> chosen != null && top.verdict().get().score() - chosen.score() >= 1e-4)
-        .map(
-            top ->
-                "Round %d had %s %s, but %s."
-                    .formatted(
-                        top.round(),
-                        chosen.scoreName(),
-                        Figures.decimals(top.verdict().get().score(), 4),
-                        objection(top, chosen)));
-  }
-
-  /** The rule of {@link #bestRound} that has passed over a round. */
-  private String objection(RoundProgress top, MetricsSummary chosen) {
-    if (isChosenByValidation()) {
-      return "the partners' held-out rows choose the round, and the test data do not";
-    }
-    if (eligibleRounds().stream().noneMatch(round -> round.round() == top.round())) {
-      return "its model still had probes (weights on trial), so it was larger";
-    }
-    if (chosen.round() >= run.trainingRounds()) {
-      return "only the last model is validated and calibrated";
-    }
-    MetricsSummary passed = top.verdict().orElseThrow();
-    if (chosen.answersBetterThan(passed)) {
-      return "its accuracy was only " + Figures.decimals(passed.accuracy(), 4);
-    }
-    if (!isAsTested(top)) {
-      return "its model was pruned right after that test";
-    }
-    if (!isSmall(top.mask())) {
-      return "its model was larger (density %s), and %s"
-          .formatted(
-              Figures.decimals(top.mask().density(), 4),
-              cutsToSizeLimit() ? "over the size limit" : "not clearly better");
-    }
-    return "it was not clearly better than "
-        + (chosen.round() < 0 ? "the starting model" : "round " + chosen.round());
-  }
-
-  /** The round whose model commands use by default: the best one, or else the last. */
-  public int resultRound() {
-    return bestRound().map(RoundProgress::round).orElse(lastClosedRound());
-  }
-
-  /**
-   * Whether a round was chosen among several by its test score, which then is slightly optimistic.
-   */
-  public boolean isChosenByScore(int round) {
-    return !isChosenByValidation()
-        && round < run.trainingRounds()
-        && testedRounds().size() > 1
-        && bestRound().filter(best -> best.round() == round).isPresent();
-  }
-
-  /**
-   * The tested rounds that may become the result. After a sparse start, those with probes count
-   * only until the final mask is tested.
-   */
-  private List<RoundProgress> eligibleRounds() {
-    List<RoundProgress> tested = testedRounds();
-    List<RoundProgress> late =
-        tested.stream().filter(round -> round.round() > run.decisions().last()).toList();
-    return run.startsSparse() && !late.isEmpty() ? late : tested;
-  }
-
   List<RoundProgress> testedRounds() {
     return rounds().stream().filter(round -> round.verdict().isPresent()).toList();
-  }
-
-  /**
-   * Whether a round's test score still describes its model. The test comes before the next mask is
-   * applied, so that mask must prune little. If it removes whole neurons or channels, it must
-   * remove none.
-   */
-  private static boolean isAsTested(RoundProgress round) {
-    double tested = round.verdict().orElseThrow().evaluated().getDensity();
-    return tested <= round.mask().density() * (round.mask().cost().isPresent() ? 1 : LARGER);
-  }
-
-  private static Optional<RoundProgress> best(Stream<RoundProgress> tested) {
-    // An early model may have the best AUC but a poor accuracy, so a model with a better accuracy
-    // can replace it.
-    return tested
-        .sorted(Comparator.comparing(round -> round.verdict().orElseThrow(), BY_SCORE.reversed()))
-        .reduce(
-            (best, next) ->
-                next.verdict().orElseThrow().answersBetterThan(best.verdict().orElseThrow())
-                    ? next
-                    : best);
   }
 
   /** The mask that a closed round was trained with. */

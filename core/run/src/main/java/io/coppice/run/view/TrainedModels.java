@@ -60,6 +60,6 @@ public final class TrainedModels {
 
   /** The model that {@code coppice result} uses. The run must have a closed round. */
   public static RunModel best(EventLog log, RunView view) {
-    return RunModels.after(view.resultRound(), log, view.run()).orElseThrow();
+    return RunModels.after(ResultChoice.of(view).round(), log, view.run()).orElseThrow();
   }
 }

@@ -13,7 +13,7 @@ import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.image.Images;
 import io.coppice.run.view.PruningSavings;
-import io.coppice.run.view.RunView;
+import io.coppice.run.view.ResultChoice;
 import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
@@ -87,7 +87,7 @@ final class CardPage {
 
   private static String caveat(JsonNode card) {
     return "The operator or the agents measured these results; an audit cannot verify them."
-        + (card.at("/public/choseRound").asBoolean() ? " " + RunView.CHOSEN_BY_SCORE : "")
+        + (card.at("/public/choseRound").asBoolean() ? " " + ResultChoice.CHOSEN_BY_SCORE : "")
         + (card.has(Rounding.BITS)
             ? " They describe the exact model, before its weights were rounded."
             : "")

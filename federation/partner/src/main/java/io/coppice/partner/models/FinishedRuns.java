@@ -14,6 +14,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -101,7 +102,7 @@ final class FinishedRuns {
             .filter(
                 view ->
                     !view.isArchived()
-                        && view.bestRound().flatMap(RoundProgress::verdict).isPresent()
+                        && ResultChoice.of(view).best().flatMap(RoundProgress::verdict).isPresent()
                         && Assessment.of(view).level() == Assessment.Level.FINE)
             .flatMap(view -> view.run().lineage(all).stream().skip(2))
             .collect(Collectors.toSet());
@@ -142,7 +143,7 @@ final class FinishedRuns {
         // the model got worse.
         view.validation().prove(replay(view, view.lastClosedRound()).scores());
       }
-      int round = view.resultRound();
+      int round = ResultChoice.of(view).round();
       SizeLimit sizeLimit = SizeLimit.of(run.definition());
       // A negative round means that the run's initial model was its best. The owner may have
       // rejected that model before, so offer it again only if the one in use exceeds the size or

@@ -15,6 +15,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
+import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
@@ -67,7 +68,10 @@ public final class LabelCheck {
       RunView view, Supplier<TrainedModel> best, TrainingPlan agreed, Dataset data) {
     TrainingPlan run = view.run();
     Optional<ClassMetrics> common =
-        view.bestRound().flatMap(RoundProgress::verdict).flatMap(MetricsSummary::classes);
+        ResultChoice.of(view)
+            .best()
+            .flatMap(RoundProgress::verdict)
+            .flatMap(MetricsSummary::classes);
     if (common.isEmpty()
         || !run.hasLayers()
         || view.isArchived()
