@@ -95,7 +95,9 @@ final class SharedCheck implements AutoCloseable {
             .collect(
                 Collectors.groupingBy(
                     shard -> Receipt.checker(closed, shard), TreeMap::new, Collectors.toList()));
-    if (round.round() == awaitedRound && (own.isPresent() || isRecent(closed))) {
+    if (round.round() == awaitedRound
+        && shares.keySet().stream().anyMatch(keeper -> find(awaitedRound, keeper).isEmpty())
+        && (own.isPresent() || !isLongAgo(closed))) {
       await(shares.keySet());
     }
 
@@ -154,9 +156,13 @@ final class SharedCheck implements AutoCloseable {
 
   // Reading receipts
 
-  /** A receipt that is missing for this long will hardly come. The margin is for wrong clocks. */
-  private boolean isRecent(RoundClosed closed) {
-    return closed.getClosedAt().isAfter(clock.instant().minus(MAX_WAIT.multipliedBy(2)));
+  /**
+   * Whether the log shows that a missing receipt will hardly come. It uses only the log's own
+   * timestamps, because a partner's clock may be wrong.
+   */
+  private boolean isLongAgo(RoundClosed closed) {
+    long limit = closed.getClosedAt().plus(MAX_WAIT.multipliedBy(2)).toEpochMilli();
+    return source.runs().stream().anyMatch(other -> other.since() > limit);
   }
 
   private void await(Set<String> keepers) throws InterruptedException {

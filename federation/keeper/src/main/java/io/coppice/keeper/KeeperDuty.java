@@ -7,6 +7,7 @@ import io.coppice.schemas.ContributorsNamed;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +23,9 @@ final class KeeperDuty {
 
   private boolean hasSentJoin;
   private RoundOpened opened;
+
+  /** When this keeper first found the run in that round without it; null until then. */
+  private Instant openSince;
 
   /** Rounds that were dropped because this keeper was silent. */
   private int droppedRounds;
@@ -41,7 +45,10 @@ final class KeeperDuty {
     switch (event) {
       case LedgerEvent.KeeperJoined(var joined) when joined.getKeeper().equals(name) ->
           published = joined.getKeys();
-      case LedgerEvent.Opened(var round) -> opened = round;
+      case LedgerEvent.Opened(var round) -> {
+        opened = round;
+        openSince = null;
+      }
       case LedgerEvent.Named(var named) -> due = roundKeepers().contains(name) ? named : null;
       case LedgerEvent.Closed(var closed) -> closed(closed);
       case LedgerEvent.Stopped(var stopped) -> due = stopped.getFinishes() ? null : due;
@@ -79,7 +86,16 @@ final class KeeperDuty {
     if (hasSentJoin || !state.progress().getSilentKeepers().contains(name)) {
       return false;
     }
-    Instant stuck = opened.getDeadlineAt().plus(run.patience().orElseThrow());
+    if (openSince == null) {
+      openSince = now;
+    }
+    // A clock that is behind the log's must not delay the return, so elapsed time counts, too.
+    Duration behind = Duration.between(openSince, opened.getOpenedAt());
+    Instant stuck =
+        opened
+            .getDeadlineAt()
+            .plus(run.patience().orElseThrow())
+            .minus(behind.isPositive() ? behind : Duration.ZERO);
     return state.lastClosedRound() + 1 >= backIn || now.isAfter(stuck);
   }
 
