@@ -701,18 +701,16 @@ public final class PartnerNode implements AutoCloseable {
       }
     }
     ModelStore store = new ModelStore(home);
-    Path file = store.keptFile(runId);
+    String name = store.newestOf(runId);
+    Path file = store.keptFile(name);
     if (Files.notExists(file)) {
       throw UserError.failed(
           "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
     }
-    if (!store.isVerified(runId)) {
-      throw UserError.failed("The origin of %s is not verified; read the card beside it.", file);
-    }
     Failures.throwIf(
-        store.suspicion(runId).map(Diagnostic::text),
+        store.verdict(name).warnings().stream().map(Diagnostic::text).findFirst(),
         why ->
-            UserError.failed("%s To use %s anyway, run 'coppice model use %s'.", why, file, runId));
+            UserError.failed("%s To use %s anyway, run 'coppice model use %s'.", why, file, name));
     return file;
   }
 
@@ -723,8 +721,8 @@ public final class PartnerNode implements AutoCloseable {
    *     Trainer}
    * @throws UserError if there is no trainer, it cannot take part, the run gives no verified model,
    *     or the node is closed first
-   * @throws SuspectModelException if another partner may have ruined the model; see {@link
-   *     #acceptParameters}
+   * @throws SuspectModelException if another partner may have ruined the model, or a withdrawal has
+   *     interrupted its training and no run will continue it; see {@link #acceptParameters}
    */
   public float[] awaitParameters(String runId) throws InterruptedException {
     return awaitParameters(Optional.of(runId), (_, _) -> {});

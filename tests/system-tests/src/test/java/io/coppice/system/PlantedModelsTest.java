@@ -247,7 +247,7 @@ class PlantedModelsTest extends CoalitionStory {
     assertCurrent("noisy", north, west);
     for (Machine partner : List.of(north, west)) {
       assertThat(file(partner, "series").toFile().list()).containsExactly("first");
-      assertThat(new ModelStore(home(partner)).isVerified(run.getRunId())).isFalse();
+      assertThat(new ModelStore(home(partner)).verdict(run.getRunId()).originGap()).isPresent();
       assertThat(joins.get(partner).output()).contains(run.getRunId() + " is stored, but", why);
       assertThat(card(partner, run.getRunId()))
           .content()

@@ -4,6 +4,8 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
+import io.coppice.partner.models.ModelGate;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
@@ -47,6 +49,13 @@ public final class LogOption {
     /** The file of client properties through which the log is reached, if there is one. */
     public Optional<Path> clientConfigFile() {
       return directory != null ? Optional.empty() : cluster.clientConfigFile();
+    }
+
+    /** The rule for models, if the log is reached in a partner's name. */
+    public Optional<ModelGate> gate(EventLog log) {
+      return clientConfigFile()
+          .flatMap(ModelStore::around)
+          .map(store -> new ModelGate(store.home(), log));
     }
 
     /** The faults of the {@code coppice host} that serves this log, if there is one. */

@@ -1,5 +1,6 @@
 package io.coppice.console.model;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
@@ -9,6 +10,8 @@ import io.coppice.experiments.demo.Demo;
 import io.coppice.inference.PhotoChecks;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ModelGate;
+import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
@@ -20,6 +23,8 @@ import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Help.Visibility;
@@ -58,6 +63,15 @@ final class ModelOption {
 
   Optional<Path> directory() {
     return source.directory();
+  }
+
+  /** Whether the model was read in a partner's name, and that partner holds it back. */
+  boolean isHeldBack(ModelCard card) {
+    return file()
+        .or(source::clientConfigFile)
+        .flatMap(ModelStore::around)
+        .filter(store -> ModelGate.check(store.home(), card).holdsBack())
+        .isPresent();
   }
 
   ModelCard read() throws Exception {
@@ -100,11 +114,22 @@ final class ModelOption {
                 plan -> runId == null ? plan.algorithm().trainsNetwork() : plan.id().equals(runId))
             .findFirst()
             .orElseThrow(() -> UserError.badInput("The log has no run%s.", name));
-    RunView view = RunView.of(log, run).settled(log);
+    Optional<ModelGate> gate = source.gate(log);
+    List<Diagnostic> warnings = new ArrayList<>();
+    RunView view =
+        gate.isPresent()
+            ? gate.get().settled(RunView.of(log, run), warnings::add)
+            : RunView.of(log, run).settled(log);
     boolean hasBest = view.finished().isPresent() && !view.isArchived();
     Optional<Integer> best =
         hasBest ? ResultChoice.of(view).best().map(RoundProgress::round) : Optional.empty();
-    return ModelCard.of(fold(log, run, Optional.ofNullable(round).or(() -> best)), log, view);
+    ModelCard card =
+        ModelCard.of(fold(log, run, Optional.ofNullable(round).or(() -> best)), log, view);
+    warnings.forEach(card::warn);
+    if (gate.isPresent()) {
+      gate.get().check(view, card.model().round()).mark(card);
+    }
+    return card;
   }
 
   private static TrainedModel fold(EventLog log, TrainingPlan run, Optional<Integer> round) {

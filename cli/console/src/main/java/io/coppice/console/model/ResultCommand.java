@@ -19,8 +19,8 @@ import io.coppice.data.source.Datasets;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.partner.models.ModelStore;
-import io.coppice.partner.models.SuspectModels;
+import io.coppice.partner.models.ModelGate;
+import io.coppice.partner.models.ModelGate.Verdict;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
@@ -73,7 +73,11 @@ public final class ResultCommand extends Subcommand {
   protected void execute() throws Exception {
     out.holdWarnings();
     try (OpenLog open = log.open()) {
-      RunView view = finished(open).settled(open.log());
+      Optional<ModelGate> gate = log.gate(open.log());
+      RunView view =
+          gate.isPresent()
+              ? gate.get().settled(finished(open), out::println)
+              : finished(open).settled(open.log());
       TrainingPlan run = view.run();
       open.log().checkNotArchived(run);
       if (view.lastClosedRound() < 0) {
@@ -109,8 +113,10 @@ public final class ResultCommand extends Subcommand {
             .ifPresent(out::println);
         return;
       }
-      Optional<Diagnostic> doubt = doubt(open, run, ResultChoice.of(view).round());
-      doubt.ifPresent(out::println);
+      int round = ResultChoice.of(view).round();
+      Verdict verdict = gate.isPresent() ? gate.get().check(view, round) : Verdict.CLEAR;
+      verdict.warnings().forEach(out::println);
+      failed = verdict.holdsBack(); // so that no script installs the model
       if (!run.hasLayers()) {
         PruningSavings.summary(view).ifPresent(out::println);
         explainWeights(view, best, proof);
@@ -121,15 +127,14 @@ public final class ResultCommand extends Subcommand {
         return;
       }
       TrainedModel model =
-          TrainedModels.of(
-              open.log(), run, modelAfter(ResultChoice.of(view).round(), verified, open, run));
+          TrainedModels.of(open.log(), run, modelAfter(round, verified, open, run));
       Path file = directory.resolve("model.onnx");
       ModelCard card =
           precision
               .applyTo(ModelCard.of(model, open.log(), view))
               .verified("The whole run was recomputed from its signed updates.");
       verified.origin().ifPresent(text -> card.warn(Diagnostic.warning("unverified-start", text)));
-      doubt.ifPresent(card::warn);
+      verdict.mark(card);
       Optional<String> score = own.map(samples -> card.testOn(samples, false));
       if (own.isEmpty()) {
         PrecisionOption.testRounding(card, log.directory(), out);
@@ -144,10 +149,10 @@ public final class ResultCommand extends Subcommand {
       card.rounding().ifPresent(out::println);
       best.flatMap(RoundProgress::verdict)
           .ifPresent(
-              verdict ->
+              test ->
                   out.printf(
                       "The run's test gave the exact model %s. That test score is as reported; the log cannot prove it.%n",
-                      verdict.withBaseline()));
+                      test.withBaseline()));
       out.println(card.needs());
       PrecisionOption.loadingCost(CompactModel.of(card.model())).ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
@@ -169,15 +174,6 @@ public final class ResultCommand extends Subcommand {
       card.rareClasses().forEach(out::println);
       assess(view);
     }
-  }
-
-  /** Why the model is suspect, if the log is read in the name of a partner who has found that. */
-  private Optional<Diagnostic> doubt(OpenLog open, TrainingPlan run, int round)
-      throws InterruptedException {
-    Optional<ModelStore> own = log.clientConfigFile().flatMap(ModelStore::around);
-    return own.isEmpty()
-        ? Optional.empty()
-        : new SuspectModels(own.get().home()).doubt(open.log(), run, round, List.of());
   }
 
   private static String audit(Path proof, Verified verified, Path model) {

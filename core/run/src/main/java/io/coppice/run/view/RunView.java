@@ -81,6 +81,9 @@ import java.util.stream.Stream;
  */
 public final class RunView implements AutoCloseable {
 
+  /** How long commands wait for the last scores of a run that has just ended. */
+  public static final Duration SETTLING = Duration.ofMinutes(1);
+
   /** The state of a run. */
   public enum Standing {
     /** No aggregator has accepted it yet. */
@@ -463,16 +466,28 @@ public final class RunView implements AutoCloseable {
         || (run.hasLayers() && run.hasExactSums());
   }
 
+  /** Whether the run is finished, and scores that its result depends on are likely to come. */
+  public boolean awaitsScores() {
+    return finished != null
+        && !isArchived()
+        && (expectsVerdict() ? !isComplete() : awaitsValidation());
+  }
+
   /**
-   * Returns a view that includes a finished run's last evaluation. It rereads the log until that
-   * arrives, for up to a minute after the run's end.
+   * Waits for a finished run's last scores until {@link #SETTLING} after its end. Only for the
+   * operator, because it compares this machine's clock with the log's timestamps.
    */
   public RunView settled(EventLog log) throws InterruptedException {
+    Instant end = finished().map(RunFinished::getFinishedAt).orElse(Instant.EPOCH);
+    return settled(log, SETTLING.minus(Duration.between(end, Instant.now()).abs()));
+  }
+
+  /** Reads the log again while the view {@link #awaitsScores}, and returns the newest view. */
+  public RunView settled(EventLog log, Duration atMost) throws InterruptedException {
     RunView view = this;
-    while (finished != null
-        && !isArchived()
-        && (expectsVerdict() ? !view.isComplete() : view.awaitsValidation())
-        && Duration.between(finished.getFinishedAt(), Instant.now()).abs().toMinutes() < 1) {
+    long start = System.nanoTime();
+    while (view.awaitsScores()
+        && Duration.ofNanos(System.nanoTime() - start).compareTo(atMost) < 0) {
       Thread.sleep(Duration.ofSeconds(1));
       view = of(log, run);
     }

@@ -10,7 +10,9 @@ import io.coppice.run.model.MeanCheck.Finding;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -37,7 +39,7 @@ class MeanCheckTest {
   }
 
   private static MeanCheck trained(MeanCheck check, int round, double learned) {
-    return check.withUpdate(round, norms(learned, 0.2), OptionalInt.empty());
+    return check.withUpdate(round, 0, norms(learned, 0.2), 0, OptionalInt.empty());
   }
 
   @ParameterizedTest
@@ -53,7 +55,7 @@ class MeanCheckTest {
   void judgesLearnedValues(String story, Integer samples, double own, double mean, String tensor) {
     OptionalInt epoch = samples == null ? OptionalInt.empty() : OptionalInt.of(samples);
     MeanCheck check =
-        MeanCheck.NEW.withUpdate(0, norms(own, 0.2), epoch).withMean(mean(0, mean, 0.2));
+        MeanCheck.NEW.withUpdate(0, 0, norms(own, 0.2), 0, epoch).withMean(mean(0, mean, 0.2));
 
     assertThat(check.finding().map(Finding::tensor).orElse(null)).as(story).isEqualTo(tensor);
   }
@@ -88,13 +90,65 @@ class MeanCheckTest {
   void aReturningPartnerFindsAnAccidentButToleratesTheEndOfAPlateau() {
     MeanCheck check = trained(MeanCheck.NEW, 0, 0.2).withMean(mean(0, 0.2, 0.2));
 
-    assertThat(check.withMissed(List.of(mean(1, 1, 0), mean(2, 4, 0))).finding()).isEmpty();
+    assertThat(check.withAll(List.of(mean(1, 1, 0), mean(2, 4, 0))).finding()).isEmpty();
     assertThat(
             check
-                .withMissed(List.of(mean(1, 0.2, 0), mean(2, 4, 0), mean(3, 900, 0)))
+                .withAll(List.of(mean(1, 0.2, 0), mean(2, 4, 0), mean(3, 900, 0)))
                 .finding()
                 .map(Finding::round))
         .contains(2);
+  }
+
+  @Test
+  void theLongUpdatesThatUndoAnAccidentDoNotExcuseIt() {
+    MeanCheck check = trained(trained(MeanCheck.NEW, 0, 0.2), 3, 50);
+    List<RoundNorms> all = List.of(mean(0, 0.2, 0), mean(1, 0, 0), mean(2, 60, 0), mean(3, 40, 0));
+
+    assertThat(check.withAll(all).finding().map(Finding::round)).contains(2);
+  }
+
+  /** All own updates have the norm 0.2, and all means but that of round 3. */
+  @ParameterizedTest
+  @CsvSource({
+    "one accident among many partners, 1000, 1, 2.3, 0, true",
+    "the same beside a small partner, 100, 1, 2.3, 0, true",
+    "others take more steps, 1000, 1.9, 0.3, 0, false",
+    "the loop changes its own loss, 1000, 0.5, 2.3, 0, false",
+    "a tiny loss triples, 1000, 1, 0.6, 0, false",
+    "no loss is known, 1000, 1, NaN, 0, false",
+    "pruning beside a small partner, 100, 1, 2.3, 1, false",
+    "an accident during pruning, 1000, 1, 2.3, 1, true"
+  })
+  void aModeratelyLongMeanCountsIfTheLossThenJumps(
+      String story, int samples, double mean, double loss, int mask, boolean isFound) {
+    MeanCheck stayed = MeanCheck.NEW;
+    MeanCheck returned = MeanCheck.NEW;
+    List<RoundNorms> all = new ArrayList<>();
+    OptionalInt epoch = OptionalInt.of(samples);
+    for (int round = 0; round < 5; round++) {
+      int version = round < 4 ? 0 : mask;
+      double own = round < 4 ? 0.2 : loss;
+      all.add(mean(round, round == 3 ? mean : 0.2, 0));
+      stayed = stayed.withUpdate(round, version, norms(0.2, 0), own, epoch).withMean(all.getLast());
+      if (round != 2 && round != 3) {
+        returned = returned.withUpdate(round, version, norms(0.2, 0), own, epoch);
+      }
+    }
+
+    assertThat(List.of(stayed, returned.withAll(all)))
+        .as(story)
+        .map(check -> check.finding().map(Finding::round))
+        .containsOnly(isFound ? Optional.of(3) : Optional.empty());
+  }
+
+  @Test
+  void aLongRunKeepsFewPeaks() {
+    MeanCheck check = MeanCheck.NEW;
+    for (int round = 0; round < 100; round++) {
+      check = trained(check, round, 1.0 / (1 + round)).withMean(mean(round, 0.5, 0));
+    }
+
+    assertThat(check.peaks()).map(MeanCheck.Peak::round).containsExactly(0, 99);
   }
 
   @Test

@@ -2,13 +2,20 @@ package io.coppice.partner.models;
 
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
+import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.models.ScoreWaits.Provisional;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.Place;
+import io.coppice.protocol.log.RecordSource;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.run.OwnScore;
+import io.coppice.run.RunModel;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
@@ -18,19 +25,24 @@ import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TrainedModels;
+import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Topic;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * Verifies the model of each finished run that this partner took part in, and passes it to a {@link
- * Taker} once, even across restarts. A model whose initial weights cannot be verified is stored,
+ * Taker} once, even across restarts. Only test scores that arrive after the partner has stopped
+ * waiting for them make it choose again. A model that the {@link ModelGate} holds back is stored,
  * but not used.
  */
 final class FinishedRuns {
@@ -52,6 +64,9 @@ final class FinishedRuns {
      *     in closed form
      */
     void take(RunView view, String series, ModelCard card, Optional<long[]> sum) throws IOException;
+
+    /** Scores a model on the partner's samples. */
+    OwnScore score(TrainingPlan run, RunModel model);
   }
 
   private final PartnerHome home;
@@ -59,17 +74,35 @@ final class FinishedRuns {
   private final Notifier say;
   private final Provenance provenance;
   private final ModelStore store;
+  private final ModelGate gate;
+  private final ScoreWaits waits;
 
-  FinishedRuns(PartnerHome home, EventLog log, Notifier say) {
+  /** The runs for which the owner was told of the wait. */
+  private final Set<String> announced = new HashSet<>();
+
+  /** For each provisional choice, where its run's partitions ended when they were last read. */
+  private final Map<String, Map<Place, Long>> readUpTo = new HashMap<>();
+
+  /**
+   * @param nanos a monotonic clock, such as {@link System#nanoTime}
+   */
+  FinishedRuns(PartnerHome home, EventLog log, Notifier say, LongSupplier nanos) {
     this.home = home;
     this.log = log;
     this.say = say;
     provenance = new Provenance(home, log);
     store = new ModelStore(home);
+    gate = new ModelGate(home, log);
+    waits = new ScoreWaits(home, nanos);
   }
 
   boolean isOwn(TrainingPlan run) {
     return home.sets().isOwn(run, home.partner());
+  }
+
+  /** The ids of the runs whose model a partner has chosen, if they had one. */
+  static List<String> considered(PartnerHome home) {
+    return home.lines(FILE).stream().map(line -> line.split(" ", 2)[0]).toList();
   }
 
   private static String key(TrainingPlan run) {
@@ -80,14 +113,19 @@ final class FinishedRuns {
    * Delivers the models of newly finished runs, oldest first. Its reads from Kafka do not depend on
    * the partner's data, because the operator can observe them.
    *
-   * @return false if a model is not ready yet, so that the caller should retry soon
+   * @return false if a model or its scores may still come, so that the caller should retry
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<TrainingPlan> all = TrainingPlans.all(log);
-
     List<String> done = home.lines(FILE);
+    Map<String, Map<Place, Long>> grown = new HashMap<>();
+    all.stream().filter(this::isProvisional).forEach(run -> grown.put(key(run), ends(run)));
+    grown.entrySet().removeAll(readUpTo.entrySet());
     List<TrainingPlan> own =
-        all.stream().filter(run -> !done.contains(key(run)) && isOwn(run)).toList();
+        all.stream()
+            .filter(run -> !done.contains(key(run)) || grown.containsKey(key(run)))
+            .filter(this::isOwn)
+            .toList();
     // Build views only for ended runs, because each view downloads the reports of all participants.
     List<RunView> views =
         RunView.of(
@@ -103,63 +141,84 @@ final class FinishedRuns {
                 view ->
                     !view.isArchived()
                         && ResultChoice.of(view).best().flatMap(RoundProgress::verdict).isPresent()
-                        && Assessment.of(view).level() == Assessment.Level.FINE)
+                        && Assessment.of(view).level() == Assessment.Level.FINE
+                        && gate.interruption(view, view.lastClosedRound()).isEmpty())
             .flatMap(view -> view.run().lineage(all).stream().skip(2))
             .collect(Collectors.toSet());
     Set<String> waiting = new HashSet<>();
     for (RunView view : ended) {
       TrainingPlan run = view.run();
       String series = run.lineage(all).getLast();
-      boolean counts =
-          view.lastClosedRound() >= 0 && !view.isArchived() && !beaten.contains(run.id());
-      Duration wait = view.expectsVerdict() ? LAST_TEST : FIRST_TEST;
-      if (counts
-          && (waiting.contains(series) || mayGrow(view, wait) || !take(view, series, taker))) {
+      if (waits.provisional(key(run)).filter(old -> old.figures() == figures(view)).isPresent()) {
+        readUpTo.put(key(run), grown.get(key(run))); // the new records are no scores of this run
+      } else if (view.lastClosedRound() < 0 || view.isArchived() || beaten.contains(run.id())) {
+        noteConsidered(run);
+      } else if (mayGrow(view, view.expectsVerdict() ? LAST_TEST : FIRST_TEST)
+          || waiting.contains(series)
+          || !take(view, series, taker)) {
         waiting.add(series);
       } else {
-        home.write(
-            FILE,
-            "Runs whose models were considered.",
-            Stream.concat(home.lines(FILE).stream(), Stream.of(key(run))));
+        noteConsidered(run);
       }
     }
     // Poll again for runs that only lack their final event. The partner no longer joins such a run,
     // so nothing else would signal its end.
-    return waiting.isEmpty() && views.stream().noneMatch(RunView::isFinishing);
+    return waiting.isEmpty()
+        && views.stream().noneMatch(RunView::isFinishing)
+        && all.stream().noneMatch(this::isProvisional);
   }
 
-  private static boolean mayGrow(RunView view, Duration wait) {
-    Duration since =
-        Duration.between(view.finished().orElseThrow().getFinishedAt(), Instant.now()).abs();
-    return !view.isComplete() && since.compareTo(wait) < 0;
+  private boolean isProvisional(TrainingPlan run) {
+    return waits.provisional(key(run)).isPresent();
+  }
+
+  private void noteConsidered(TrainingPlan run) {
+    home.write(
+        FILE,
+        "Runs whose models were considered.",
+        Stream.concat(home.lines(FILE).stream(), Stream.of(key(run))).distinct());
+    waits.end(key(run));
+  }
+
+  /** Where a run's scores and masks end now. That costs far less traffic than a view. */
+  private Map<Place, Long> ends(TrainingPlan run) {
+    try (RecordSource source = log.transport().source()) {
+      int partition = LogKeys.runPartition(run.id(), source.partitions(Topic.METRICS));
+      return source.offsets(
+          List.of(new Place(Topic.METRICS, partition), new Place(Topic.MASKS, partition)),
+          RecordSource.END);
+    }
+  }
+
+  /** A count that grows with each score or mask that a finished run still gets. */
+  private static long figures(RunView view) {
+    return view.rounds().size()
+        + view.rounds().stream().filter(round -> round.verdict().isPresent()).count()
+        + view.firstVerdict().stream().count();
+  }
+
+  private boolean mayGrow(RunView view, Duration atMost) {
+    if (view.isComplete()) {
+      return false;
+    }
+    Duration waited = waits.waited(key(view.run()));
+    if (waited.compareTo(atMost) >= 0) {
+      return false;
+    }
+    if (waited.compareTo(FIRST_TEST) > 0 && announced.add(key(view.run()))) {
+      say.info(
+          "Waiting up to %s for the last test scores of run %s, to choose its best model.",
+          Figures.duration(atMost.toSeconds()), view.run().id());
+    }
+    return true;
   }
 
   /** Verifies and delivers a run's model. Returns false if that should be retried. */
   private boolean take(RunView view, String series, Taker taker) throws InterruptedException {
     TrainingPlan run = view.run();
+    Optional<Integer> round = Optional.empty();
     try {
-      if (run.validatesEachRound()) {
-        // Verify the validation scores, because forged ones could select a bad round, or hide that
-        // the model got worse.
-        view.validation().prove(replay(view, view.lastClosedRound()).scores());
-      }
-      int round = ResultChoice.of(view).round();
-      SizeLimit sizeLimit = SizeLimit.of(run.definition());
-      // A negative round means that the run's initial model was its best. The owner may have
-      // rejected that model before, so offer it again only if the one in use exceeds the size or
-      // compute limit. A suspect model counts as one in use, so that the reads stay the same.
-      if (!run.algorithm().predictsAfter(run, round)
-          || (round < 0
-              && (KnownNetwork.hasPublicStart(run.definition())
-                  || ((store.bestOf(series).isPresent() || store.hasSuspect(series))
-                      && store.bestBeyond(series, sizeLimit).isEmpty())))) {
-        var _ = assess(view);
-        sayNoGain(run);
-        warnIfTooLarge(series, sizeLimit);
-        return true;
-      }
-      handOver(view, round, series, taker);
-      warnIfTooLarge(series, sizeLimit);
+      round = Optional.of(choose(view, series, taker));
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
         return false; // the final pruning mask may not be published yet
@@ -178,7 +237,71 @@ final class FinishedRuns {
       }
       return false;
     }
+    if (view.isComplete()) {
+      waits.choose(series, Optional.empty());
+      return true;
+    }
+    waits.choose(series, Optional.of(new Provisional(key(run), figures(view), round)));
+    say.accept(
+        Diagnostic.warningOrInfo(
+            view.expectsVerdict(),
+            "missing-scores",
+            "Stopped waiting for test scores of run %s. If they arrive later, its best model is chosen again.",
+            run.id()));
     return true;
+  }
+
+  /** Chooses the best round, offers its model, and returns its number. */
+  private int choose(RunView view, String series, Taker taker)
+      throws IOException, InterruptedException {
+    TrainingPlan run = view.run();
+    if (run.validatesEachRound()) {
+      // Verify the validation scores, because forged ones could select a bad round, or hide that
+      // the model got worse.
+      view.validation().prove(replay(view, view.lastClosedRound()).scores());
+    }
+    int round = ResultChoice.of(view).round();
+    Optional<Integer> earlier = waits.provisional(key(run)).flatMap(Provisional::round);
+    if (earlier.equals(Optional.of(round))
+        && Assessment.of(view).level().compareTo(Assessment.Level.DOUBTFUL) < 0) {
+      say.info(
+          "More test scores of run %s have arrived, and its best model stays the same.", run.id());
+      var _ = assess(view);
+      return round;
+    }
+    if (earlier.isPresent()) {
+      say.info(
+          "More test scores of run %s have arrived, so its best model is chosen again.", run.id());
+      store.retract(series, run.id()); // so that the new choice meets the same rival as elsewhere
+    }
+    SizeLimit sizeLimit = SizeLimit.of(run.definition());
+    boolean hasModel =
+        run.algorithm().predictsAfter(run, round)
+            && (round >= 0 || needsInitialModel(run, series, sizeLimit));
+    if (hasModel) {
+      handOver(view, round, series, taker);
+    } else {
+      var _ = assess(view);
+      sayNoGain(run);
+    }
+    warnIfTooLarge(series, sizeLimit);
+    return round;
+  }
+
+  /**
+   * Whether to offer a run's initial model, if that is its best. The owner may have rejected that
+   * model before, so it is offered again only if the one in use exceeds the size or compute limit.
+   * A suspect model counts as one in use, so that the reads stay the same. The model of an
+   * interrupted run was never offered.
+   */
+  private boolean needsInitialModel(TrainingPlan run, String series, SizeLimit sizeLimit) {
+    boolean hasOther =
+        store.baseOf(series).filter(base -> !base.equals(store.newestOf(run.id()))).isPresent()
+            || store.hasSuspect(series);
+    return !KnownNetwork.hasPublicStart(run.definition())
+        && (gate.inheritedInterruption(run).isPresent()
+            || !hasOther
+            || store.bestBeyond(series, sizeLimit).isPresent());
   }
 
   private Lineage.Replay replay(RunView view, int round) throws InterruptedException {
@@ -220,18 +343,18 @@ final class FinishedRuns {
           run.id(), card.sizeLimit().options());
       return;
     }
-    new SuspectModels(home).doubt(log, run, round, replay.norms()).ifPresent(card::suspect);
-    try {
-      Origin origin = provenance.trace(run);
-      String sums = provenance.reliance(run);
-      taker.take(
-          view, origin.series(), card.verified(sums + " " + origin.trust().sentence), replay.sum());
-    } catch (Provenance.UnverifiedException e) {
-      String name = store.add(claimedSeries, card.unverified(e.getMessage()));
+    gate.score(run, replay.model(), model -> Optional.of(taker.score(run, model)), say);
+    ModelGate.Verdict verdict = gate.check(view, replay);
+    verdict.mark(card);
+    if (verdict.originGap().isPresent()) {
       say.info(
           "Model %s is stored, but does not become your current model: %s If you trust it, run 'coppice model use %1$s'.",
-          name, e.getMessage());
-      card.suspicion().ifPresent(say);
+          store.add(claimedSeries, card), verdict.originGap().get());
+      verdict.doubt().ifPresent(say);
+      return;
     }
+    Origin origin = Origin.read(home, run.digest()).orElseThrow();
+    card.verified(provenance.reliance(run) + " " + origin.trust().sentence);
+    taker.take(view, origin.series(), card, replay.sum());
   }
 }

@@ -79,7 +79,11 @@ record ModelChoice(
     Optional<String> objection =
         common
             .suspicion()
-            .map(_ -> "may be ruined")
+            .map(
+                why ->
+                    why.code().equals(ModelGate.INTERRUPTED)
+                        ? "is from an interrupted training"
+                        : "may be ruined")
             .or(() -> old.flatMap(card -> objection(card, common, canCompare)));
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =

@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
@@ -233,20 +232,26 @@ public record ModelStore(PartnerHome home) {
     return home.file("models").resolve(name).resolve(MODEL);
   }
 
-  /** Whether the origin of a stored model was verified here, or its owner has accepted it. */
-  public boolean isVerified(String name) {
-    return ModelCard.read(file(name))
-        .definition()
-        .flatMap(digest -> Origin.read(home, digest))
-        .isPresent();
+  /** Why a stored model is held back, unless its owner has accepted it. */
+  public ModelGate.Verdict verdict(String name) {
+    return ModelGate.check(home, ModelCard.read(common(name)));
   }
 
-  /** Why a stored model may be ruined; empty if it is not suspect, or its owner has accepted it. */
-  public Optional<Diagnostic> suspicion(String name) {
-    ModelCard card = ModelCard.read(common(name));
-    return card.definition()
-        .filter(digest -> !new SuspectModels(home).isAccepted(digest, card.model().round()))
-        .flatMap(_ -> card.suspicion());
+  /** The name of a run's newest common model. Late test scores can give a run a second one. */
+  public String newestOf(String run) {
+    String name = run;
+    for (int i = 2; !origin(run + "." + i).isEmpty(); i++) {
+      name = run + "." + i;
+    }
+    return name;
+  }
+
+  /** Makes the predecessor of a series' base the base again, if that base is from this run. */
+  void retract(String series, String run) {
+    baseOf(series)
+        .filter(newestOf(run)::equals)
+        .flatMap(base -> before(base).findFirst())
+        .ifPresent(this::setBase);
   }
 
   /** Whether a series has a stored model that was found suspect. */
@@ -403,9 +408,9 @@ public record ModelStore(PartnerHome home) {
     Failures.throwIf(updateSharedCopy(), why -> UserError.failed("%s", why));
   }
 
-  /** The file of a run's adapted model if there is one, or else that of its common model. */
-  public Path keptFile(String run) {
-    return file(origin(run + ADAPTED).isEmpty() ? run : run + ADAPTED);
+  /** The file of a common model's adapted model if there is one, or else its own. */
+  public Path keptFile(String name) {
+    return file(origin(name + ADAPTED).isEmpty() ? name : name + ADAPTED);
   }
 
   private void write(String directory, ModelCard card, Stream<String> origin) throws IOException {

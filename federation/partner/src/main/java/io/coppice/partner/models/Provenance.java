@@ -32,7 +32,7 @@ import java.util.stream.Stream;
 public record Provenance(PartnerHome home, EventLog log) {
 
   /** A model's origin cannot be verified. The message gives the reason in one sentence. */
-  static final class UnverifiedException extends Exception {
+  private static final class UnverifiedException extends Exception {
     private static final long serialVersionUID = 1;
 
     UnverifiedException(String sentence) {
@@ -92,7 +92,7 @@ public record Provenance(PartnerHome home, EventLog log) {
         .formatted(String.join(", ", run.keepers()));
   }
 
-  Origin trace(TrainingPlan run) throws UnverifiedException, InterruptedException {
+  private void trace(TrainingPlan run) throws UnverifiedException, InterruptedException {
     checkAgreed(run);
     List<TrainingPlan> chain = chain(run);
     int start = chain.size() - 1;
@@ -106,7 +106,6 @@ public record Provenance(PartnerHome home, EventLog log) {
       origin = origin.needing(link(next, chain.subList(0, i)));
       origin.write(home, next.digest());
     }
-    return origin;
   }
 
   /** A run and the ancestors that it claims, oldest first, as far as the Kafka log has them. */

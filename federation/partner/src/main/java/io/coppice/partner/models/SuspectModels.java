@@ -17,12 +17,14 @@ import io.coppice.run.model.RoundNorms;
 import io.coppice.schemas.EarlierRound;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import org.slf4j.LoggerFactory;
 
 /**
  * Stores each run's {@link MeanCheck} in the partner's directory, and says which models are
- * suspect. A model is suspect from the first round with a far too long mean, and so are the models
- * of runs that continue from it, until the data's owner accepts one. Thread-safe.
+ * suspect. A model is suspect from the first round with a far too long mean, or with a far worse
+ * score on the partner's samples. So are the models of runs that continue from it, until the data's
+ * owner accepts one. Thread-safe.
  */
 /*
  * Files are named after the digest of the run's definition, because run ids can repeat after a
@@ -30,8 +32,15 @@ import org.slf4j.LoggerFactory;
  */
 public record SuspectModels(PartnerHome home) {
 
+  /** The code of the warning about a far worse score. */
+  static final String WORSE = "worse-on-own-samples";
+
   private static final String DIRECTORY = "checks";
   private static final String ACCEPTED = ".accepted";
+  private static final String SCORED = ".scored";
+
+  /** A model that scored far worse on the partner's samples than its run's initial one. */
+  private record BadScore(int round, String why) {}
 
   /** Returns the same workload, but its checks are stored, and its warnings reach the owner. */
   public Workload watching(Workload workload, Notifier say) {
@@ -76,16 +85,14 @@ public record SuspectModels(PartnerHome home) {
    * @param norms of the run's rounds up to that one. They cover the rounds whose end the partner
    *     has not seen, as after a crash
    */
-  public Optional<Diagnostic> doubt(
-      EventLog log, TrainingPlan run, int round, List<RoundNorms> norms)
+  Optional<Diagnostic> doubt(EventLog log, TrainingPlan run, int round, List<RoundNorms> norms)
       throws InterruptedException {
-    Provenance provenance = new Provenance(home, log);
-    List<TrainingPlan> chain = provenance.chain(run);
+    List<TrainingPlan> chain = new Provenance(home, log).chain(run);
     Optional<Diagnostic> doubt = Optional.empty();
     for (int i = 0; i < chain.size() - 1; i++) {
       TrainingPlan earlier = chain.get(i);
       EarlierRound from = chain.get(i + 1).continuesFrom().orElseThrow();
-      doubt = after(earlier, from.getRound(), unseen(provenance, earlier, from.getRound()), doubt);
+      doubt = after(earlier, from.getRound(), unseen(log, earlier, from.getRound()), doubt);
     }
     String inherited = "Run " + run.id() + " continues from a suspect model";
     return after(run, round, norms, doubt.map(why -> why.about(inherited)));
@@ -99,33 +106,45 @@ public record SuspectModels(PartnerHome home) {
     if (stored.isEmpty()) {
       return Optional.of(damage(run)).filter(_ -> !isAccepted(run.digest(), last));
     }
-    MeanCheck check = stored.get();
-    for (RoundNorms round : norms) {
-      check = check.withMean(round);
-    }
-    if (run.hasNoiselessQuorum()) {
-      check = check.withMissed(norms);
-    }
+    MeanCheck check = stored.get().withAll(norms);
     if (!check.equals(stored.get())) {
       write(run, check);
     }
+    IntPredicate counts = round -> round <= last && round > accepted.orElse(-1);
     return check
         .finding()
-        .filter(found -> found.round() <= last && found.round() > accepted.orElse(-1))
+        .filter(found -> counts.test(found.round()))
         .map(found -> found.warning(run.id()))
+        .or(
+            () ->
+                badScore(run)
+                    .filter(bad -> counts.test(bad.round))
+                    .map(bad -> Diagnostic.warning(WORSE, bad.why)))
         .or(() -> inherited.filter(_ -> accepted.isEmpty()));
   }
 
-  /** Replays an earlier run only if the partner may have missed a round, or a round's end. */
-  private List<RoundNorms> unseen(Provenance provenance, TrainingPlan run, int last)
-      throws InterruptedException {
+  /** Makes the model after a round suspect, and all that descend from it. */
+  void noteScore(TrainingPlan run, int round, Diagnostic warning) {
+    home.subdirectory(DIRECTORY);
+    home.writeJson(file(run.digest()) + SCORED, new BadScore(round, warning.text()));
+  }
+
+  private Optional<BadScore> badScore(TrainingPlan run) {
+    try {
+      return home.readJson(file(run.digest()) + SCORED, BadScore.class, "");
+    } catch (DataFormatException | UserError _) {
+      return Optional.of(new BadScore(0, damage(run).text()));
+    }
+  }
+
+  /** Replays a run only if the partner may have missed a round, or a round's end. */
+  List<RoundNorms> unseen(EventLog log, TrainingPlan run, int last) throws InterruptedException {
     if (!run.hasNoiselessQuorum()
-        && read(run).orElse(MeanCheck.NEW).unjudged().keySet().stream()
-            .allMatch(round -> round > last)) {
+        && read(run).orElse(MeanCheck.NEW).unjudged().stream().allMatch(round -> round > last)) {
       return List.of();
     }
     try {
-      return provenance.replay(run, last, Optional.empty()).norms();
+      return new Provenance(home, log).replay(run, last, Optional.empty()).norms();
     } catch (Violation | UnreadableLogException _) {
       return List.of(); // it is archived or damaged, which the check of the model's origin reports
     }

@@ -1,8 +1,8 @@
 package io.coppice.partner.trainer;
 
 /**
- * A run has ended, but another partner's updates may have ruined its model, so the weights are held
- * back. The partner can still take part in further runs.
+ * A run has ended, but its weights are held back. Another partner's updates may have ruined them,
+ * or a withdrawal has interrupted their training. The partner can still take part in further runs.
  */
 public final class SuspectModelException extends RuntimeException {
   private static final long serialVersionUID = 1;

@@ -128,7 +128,8 @@ public interface Trainer {
    * @param delta the parameters after the steps minus those before
    * @param gradients the gradients summed over the steps, including those of pruned parameters; may
    *     be empty unless {@link Round#needsGradients} is set
-   * @param loss the mean loss over the steps; only runs without secure aggregation publish it
+   * @param loss the mean loss over the steps; only runs without secure aggregation publish it. It
+   *     also helps to notice another partner's accident
    */
   @SuppressWarnings("ArrayRecordComponent") // instances are never compared
   record Update(float[] delta, float[] gradients, double loss) {}

@@ -10,7 +10,7 @@ import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.keeper.KeeperService;
-import io.coppice.partner.models.Provenance;
+import io.coppice.partner.models.ModelGate;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
@@ -24,6 +24,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
+import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
@@ -80,6 +81,7 @@ public final class TrainerResult {
 
   private final Parts partner;
   private final EventLog log;
+  private final ModelGate gate;
   private final BiConsumer<String, float[]> taker;
   private final Set<TrainingPlan> givenUp = new HashSet<>();
   private final Set<Diagnostic> told = new HashSet<>();
@@ -113,6 +115,7 @@ public final class TrainerResult {
   public TrainerResult(Parts partner, Optional<String> wanted, BiConsumer<String, float[]> taker) {
     this.partner = partner;
     this.log = partner.log;
+    this.gate = new ModelGate(partner.home, log);
     this.wanted = wanted;
     this.taker = taker;
   }
@@ -282,7 +285,9 @@ public final class TrainerResult {
         sayOnce(VerifiedWeights.noModel(run).getMessage());
         continue;
       }
-      if (view.isInterrupted()) {
+      if (view.isInterrupted()
+          && RunStatus.survivesWithdrawal(view)
+          && gate.interruption(view, view.lastClosedRound()).isPresent()) {
         awaitSuccessor(run, runs);
         continue;
       }
@@ -351,7 +356,12 @@ public final class TrainerResult {
     if (!awaitsRecords) {
       VerifiedWeights weights =
           VerifiedWeights.of(
-              new Provenance(partner.home, log), run, last, Optional.of(view.seal()), partner.say);
+              gate,
+              view,
+              last,
+              Optional.of(view.seal()),
+              partner.workload.scorer(run),
+              partner.say);
       // A suspect model ends the wait like any other, so that nobody else can tell the difference.
       outcome = Optional.of(new Outcome(run.id(), weights));
       if (weights.doubt().isEmpty()) {

@@ -7,6 +7,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LabelCheck;
+import io.coppice.partner.models.ModelGate;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.Voucher;
@@ -116,6 +117,15 @@ public final class TrainerWorkload implements Workload {
             throw unfit(run, e.getMessage());
           }
         });
+  }
+
+  /**
+   * Empty unless the trainer can score models. Its failures do not make the partner leave a run.
+   */
+  Optional<ModelGate.Scorer> scorer(TrainingPlan run) {
+    return trainer instanceof Tester tester
+        ? Optional.of(model -> inTurn(run, () -> tester.score(run.id(), model)))
+        : Optional.empty();
   }
 
   /** Whether the trainer has taken part in a run since this process started. */

@@ -343,11 +343,11 @@ class ModelChoiceTest {
     offer(model("s2", 110));
     assertThat(offer(suspect("s3"))).isEqualTo("s2");
     assertThat(told.getLast()).contains("s3 may be ruined", "model use s3");
-    assertThat(store().suspicion("s3")).isPresent();
+    assertThat(store().verdict("s3").doubt()).isPresent();
 
     store().use("s3");
-    assertThat(store().suspicion("s3")).isEmpty();
-    assertThat(store().suspicion("s1")).isPresent();
+    assertThat(store().verdict("s3").doubt()).isEmpty();
+    assertThat(store().verdict("s1").doubt()).isPresent();
   }
 
   private static ModelCard suspect(String run) {
