@@ -90,8 +90,9 @@ def join(
         Refused: If the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
             or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not
             catch it.
-        SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own. The model then
-            has the weights that it had before this call.
+        SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own, or whose model
+            scores far worse on your samples than its first one. Also after a run that a withdrawal has interrupted,
+            unless another run will continue it. The model then has the weights that it had before this call.
     """
     _check_one_process()
     trainer = _trainer_for(model, data, loss, step, device, test, client, run_config, node_config, train)
@@ -139,7 +140,7 @@ def simulate(
         step: Instead of loss, for other data than pairs. step(model, batch) gives the loss of a batch.
         device: Where to train, such as "cuda". By default, the model stays where it is.
         test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
-            instead. It runs before the first round, and after each.
+            instead. It runs before the first round, after each, and twice more for the final check.
         rounds: How often the partners train and average. By default, as many as 'coppice run start' would choose.
         density: The share of the trainable weights that pruning leaves, such as 0.3. Biases and embeddings stay whole.
             It needs at least six rounds. By default, nothing is pruned.
@@ -152,7 +153,8 @@ def simulate(
     Raises:
         Refused: If the arguments are unusable, or a real partner could not take part. Errors of your own functions
             reach you unchanged.
-        SuspectModel: A kind of Refused, if one partner's updates had a far larger norm than another's.
+        SuspectModel: A kind of Refused, if one partner's updates had a far larger norm than another's, or if the
+            last model scores far worse than the first.
     """
     from coppice._simulation import Partner, Simulation, divided, kept_by_script, private_directory
 

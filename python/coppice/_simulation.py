@@ -214,6 +214,8 @@ class Simulation:
     def _answer(self, call: Record, arrays: list[Part]) -> Message:
         """Nobody else waits for these partners, so an error ends the simulation at once."""
         who = self.partners.get(call["to"], self.operator)
+        if call["type"] == "score" and self.operator and call["to"] == next(iter(self.partners)):
+            who = self.operator  # only it has test=, and one partner's doubt is enough
         assert who
         try:
             with contextlib.nullcontext() if who is self.operator else untrained(self.network):

@@ -1,6 +1,7 @@
 """What the rest of the package needs from whoever computes a network."""
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
@@ -22,6 +23,9 @@ UNGUARDED = f"So take care yourself: change at least {MIN_SAMPLES} samples at on
 NEEDS_CLASSES = (
     "rare classes count more in it, which needs a loss= and one class per sample; define it with"
     " training.class-weights=false")
+# The words by which the name of a score tells whether lower is better, or whether 1 is perfect.
+LOSS_WORDS = {"loss", "error", "mae", "mse", "nll", "rmse"}
+QUALITY_WORDS = {"acc", "accuracy", "auc", "auroc", "dice", "f1", "iou", "miou", "r2"}
 SUFFIXES = {"WEIGHT": "weight", "BIAS": "bias", "RUNNING_MEAN": "running_mean", "RUNNING_VARIANCE": "running_var"}
 
 
@@ -54,6 +58,7 @@ class Trained:
     delta: Floats  # the change of all parameters; with differential privacy, in whole numbers
     gradients: Floats  # summed over the steps, also those of pruned parameters; empty unless they are needed
     loss: float | None
+    seen_loss: float | None = None  # the mean of what a loop has called backward() on; it may be scaled
 
 
 class Judged(NamedTuple):
@@ -82,6 +87,17 @@ class Tested:
 
     def scores(self) -> dict[str, float]:
         return self.named or {**figures(*self.judged), "loss": self.loss}
+
+    def comparable(self) -> dict[str, float]:
+        """The first quality and the first loss among the scores, as far as their names tell."""
+        found: dict[str, float] = {}
+        for name, value in self.scores().items():
+            words = set(re.split("[^a-z0-9]+", name.lower()))
+            if words & LOSS_WORDS:
+                found.setdefault("loss", math.inf if math.isnan(value) else value)
+            elif words & QUALITY_WORDS:
+                found.setdefault("quality", value)
+        return found
 
     def __str__(self) -> str:
         return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in self.scores().items())

@@ -26,7 +26,8 @@ class Refused(Ending):
 
 
 class SuspectModel(Refused):
-    """The run has ended, but another partner's updates may have ruined its model, so you do not get the weights.
+    """The run has ended, but you do not get its weights.
 
+    Another partner's updates may have ruined them, or a withdrawal has interrupted their training.
     You can still take part in further runs, so a loop over several runs should catch it.
     """

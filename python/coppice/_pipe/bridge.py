@@ -108,6 +108,8 @@ class Bridge:
                 return scores(self.forks[call["run"]].test(floats(arrays[0]))), []
             case "testOwn":
                 return scores(self.forks[call["run"]].test_own(floats(arrays[0]))), []
+            case "score":
+                return own_score(self.forks[call["run"]], floats(arrays[0])), []
             case unknown:
                 raise ValueError(f"unknown call {unknown}")
 
@@ -121,7 +123,7 @@ class Bridge:
         trained = self.forks[run].train(Work(
             number, call["batches"], call["learningRate"], parameters, mask, call["needsGradients"],
             call["classWeights"] or None, call.get("sensitivity")))
-        return {"loss": trained.loss}, [
+        return {"loss": trained.loss, "seenLoss": trained.seen_loss}, [
             np.asarray(vector, "<f4").view(np.uint8).data for vector in (trained.delta, trained.gradients)]
 
     def _show_scores(self, run: str, when: str, parameters: Floats) -> None:
@@ -154,6 +156,17 @@ def scores(tested: Tested | None) -> Record:
     return {
         "samples": int(tested.samples), "loss": tested.loss, "text": str(tested), "named": tested.scores(),
         **tested.judged._asdict()}
+
+
+def own_score(trainer: Trainer, parameters: Floats) -> Record:
+    """The fields of OwnScore.java, from the test data, or else from the training data. A failure ends nothing."""
+    try:
+        for test in (trainer.test, trainer.test_own):
+            if (tested := test(parameters)) and (found := tested.comparable()):
+                return {**found, "samples": int(tested.samples)}
+    except (Exception, Refused) as e:
+        return {"refused": f"Your script fails with {e!r}.", "reason": "SCRIPT"}
+    return {}
 
 
 def floats(data: Part) -> Floats:
