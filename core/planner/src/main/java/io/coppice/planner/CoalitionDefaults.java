@@ -12,12 +12,16 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.Role;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.definition.DefinitionRules;
-import io.coppice.run.RoundTraffic;
+import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.view.RunCosts;
+import io.coppice.schemas.TrainingRun;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Chooses the settings that depend on the participating organisations ("partners"): members,
@@ -34,6 +38,12 @@ final class CoalitionDefaults {
 
   /** The assumed speed of a slow connection, 64 kbit/s. */
   private static final long THIN_LINK_BYTES_PER_MINUTE = 480_000;
+
+  /** The assumed speed of a slow device, in weights times samples that it trains. */
+  private static final double SLOW_WEIGHTS_PER_MINUTE = 6e9;
+
+  /** With noise, an agent trains on all its records in each round, and their number is secret. */
+  private static final int USUAL_RECORDS = 5_000;
 
   private CoalitionDefaults() {}
 
@@ -197,27 +207,44 @@ final class CoalitionDefaults {
         .toList();
   }
 
-  /**
-   * Sets the round deadline to twice the transfer time on a slow connection, up to an hour. A long
-   * deadline costs little, because a round closes as soon as all agents have sent their updates.
-   */
+  /** Sets the round deadline, and a patience that is no shorter in a run with noise. */
   static void chooseDeadlines(RunDraft draft) {
     if (draft.facts().members().isEmpty()
         || draft.inherits(DEADLINE)
         || draft.ofAlgorithm(DEADLINE).isPresent()) {
       return;
     }
-    TrainingPlan run = TrainingPlan.of(new DefinitionBuilder(draft).build(), 0);
-    long importance = run.accumulatesImportance() ? (long) RoundTraffic.importanceBytes(run) : 0;
-    long bytes = 2 * run.deltaBytes(run.layout().size()) + importance;
-    long minutes = Math.clamp(Math.ceilDiv(2 * bytes, THIN_LINK_BYTES_PER_MINUTE), 1, 60);
-    if (minutes > 1 && run.algorithm().trainsNetwork()) {
-      long millis = Duration.ofMinutes(minutes).toMillis();
-      draft.choose(DEADLINE, millis, "twice the time of the transfers at 64 kbit/s");
+    TrainingPlan run = DensityDefaults.withPresentMask(draft, new DefinitionBuilder(draft).build());
+    long millis = deadline(run).toMillis();
+    if (deadline(run).toMinutes() > 1 && run.algorithm().trainsNetwork()) {
+      draft.choose(DEADLINE, millis, "twice the time of the largest round on a slow device");
       run.patience()
-          .filter(usual -> run.hasDifferentialPrivacy() && usual.toMinutes() < minutes)
+          .filter(usual -> run.hasDifferentialPrivacy() && usual.toMillis() < millis)
           .ifPresent(
               _ -> draft.choose(PARTNER_PATIENCE, millis, "a keeper uploads as much as an agent"));
     }
+  }
+
+  /** The settings that {@link #chooseDeadlines} has derived from the size of an earlier run. */
+  static List<Setting<Long>> derivedDeadlines(TrainingRun earlier) {
+    long millis = deadline(TrainingPlan.of(earlier, 0)).toMillis();
+    return Stream.of(DEADLINE, PARTNER_PATIENCE)
+        .filter(
+            setting -> setting.equals(DEADLINE) || RunDefinition.hasDifferentialPrivacy(earlier))
+        .filter(setting -> setting.is(earlier, millis))
+        .toList();
+  }
+
+  /**
+   * Twice the time that a slow device transfers or trains in a round, up to an hour. Pruning does
+   * not speed up PyTorch, so all weights count for training. A quorum without noise needs no such
+   * guess, because it measures how long its partners take.
+   */
+  private static Duration deadline(TrainingPlan run) {
+    double transfer = RunCosts.largestRound(run) / THIN_LINK_BYTES_PER_MINUTE;
+    int samples = run.hasDifferentialPrivacy() ? USUAL_RECORDS : run.samplesPerRound();
+    double work = run.hasNoiselessQuorum() ? 0 : (double) run.layout().size() * samples;
+    double minutes = 2 * Math.max(transfer, work / SLOW_WEIGHTS_PER_MINUTE);
+    return Duration.ofMinutes(Math.clamp((long) Math.ceil(minutes), 1, 60));
   }
 }

@@ -300,6 +300,9 @@ public final class Continuation {
     if (draft.facts().members().isPresent() && draft.isPrivate()) {
       dropped.addAll(MEMBERS);
     }
+    if (draft.facts().members().isPresent()) {
+      dropped.addAll(CoalitionDefaults.derivedDeadlines(run));
+    }
     if (!draft.is(POLICY, run.getPruning().getPolicy())
         || changes(draft, run, DENSITY, MAX_DENSITY)
         || draft.given().has(MAX_TRAFFIC)) {

@@ -22,6 +22,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
+import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
@@ -125,6 +126,15 @@ final class DensityDefaults {
         .previous()
         .map(previous -> previous.mask().density())
         .orElseGet(() -> ImportedNetwork.density(run));
+  }
+
+  /** The weights of a retraining are placeholders so far, and would count as unpruned. */
+  static TrainingPlan withPresentMask(RunDraft draft, TrainingRun run) {
+    TrainingRun copy = RecordCopies.of(run);
+    if (draft.continues() && !draft.cutsUnits()) {
+      copy.getPruning().setStartDensity(present(draft, run));
+    }
+    return TrainingPlan.of(copy, 0);
   }
 
   private static void chooseDensity(RunDraft draft, TrainingRun run, double density, String why) {

@@ -16,7 +16,6 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
 import io.coppice.run.view.RunCosts;
-import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
 import java.math.BigDecimal;
 import java.math.MathContext;
@@ -143,7 +142,7 @@ final class TrafficLimit {
 
   /** The smallest limit for a run and its statistics, in bytes. Keepers pay most. */
   private static double need(RunDraft draft, TrainingRun run) {
-    double bytes = RunCosts.most(TrainingPlan.of(withPresentMask(draft, run), 0)).keeper().total();
+    double bytes = RunCosts.most(DensityDefaults.withPresentMask(draft, run)).keeper().total();
     for (RunDraft first : draft.statistics().stream().toList()) {
       bytes +=
           RunCosts.most(TrainingPlan.of(new DefinitionBuilder(first).build(), 0)).keeper().total();
@@ -159,14 +158,5 @@ final class TrafficLimit {
             .map(earlier -> RoundTraffic.modelBytes(earlier, 1))
             .orElse(0.0);
     return MARGIN * bytes;
-  }
-
-  /** The weights of a retraining are placeholders so far, and would count as unpruned. */
-  private static TrainingRun withPresentMask(RunDraft draft, TrainingRun run) {
-    TrainingRun copy = RecordCopies.of(run);
-    if (draft.continues() && !draft.cutsUnits()) {
-      copy.getPruning().setStartDensity(DensityDefaults.present(draft, run));
-    }
-    return copy;
   }
 }

@@ -3,15 +3,21 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Mask;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
+import io.coppice.schemas.TrainingRun;
 import java.security.KeyPair;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Four partners, of whom some decline to run a keeper, and a keeper without data. */
 class CoalitionDefaultsTest {
@@ -58,6 +64,59 @@ class CoalitionDefaultsTest {
   @Test
   void aKeeperWithoutDataNeverReplacesAnAbsentOne() {
     assertThat(plan(coalition("d"), "privacy.epsilon=3").mayLackKeepers()).isFalse();
+  }
+
+  private static TrainingPlan conv2(String settings) {
+    return plan(coalition("d"), ("model.network=conv2 rounds=8 " + settings).split(" "));
+  }
+
+  private static String deadline(TrainingPlan run) {
+    return Settings.DEADLINE.text(run.definition()).orElseThrow();
+  }
+
+  /** The facts after a run that has left one of 200 weights. */
+  private static Facts afterPruning(TrainingPlan first) {
+    float[] weights = new float[first.layout().size()];
+    for (int i = 0; i < weights.length; i += 200) {
+      weights[i] = 1;
+    }
+    Mask mask = Mask.ofNonZero(first.layout(), weights);
+    return coalition("d").with(Plans.after(first, mask, List.of()).previous().orElseThrow());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "privacy.quorum=3 pruning.policy=none, 1h",
+    "privacy.quorum=3 pruning.density=0.006 pruning.policy=magnitude, 1h",
+    "privacy.quorum=3 pruning.density=0.006, 2m",
+    "privacy.quorum=3 max-traffic=5MB, 2m",
+    "privacy.quorum=3 pruning.density=0.006 training.local-steps=400, 2m",
+    "pruning.density=0.006 training.local-steps=400, 18m",
+    "privacy.epsilon=8 pruning.density=0.006, 11m"
+  })
+  void theDeadlineFollowsTheLargestRound(String settings, String deadline) {
+    assertThat(deadline(conv2(settings))).isEqualTo(deadline);
+  }
+
+  @Test
+  void retrainingInheritsOnlyADeadlineThatTheOperatorHasChosen() {
+    String settings = "privacy.quorum=3 pruning.density=0.005 pruning.policy=magnitude";
+    TrainingPlan first = conv2(settings);
+    TrainingRun rest = Plans.define(Continuation.rest(first, 6, _ -> {}), afterPruning(first));
+
+    assertThat(deadline(plan(afterPruning(first)))).isEqualTo("1m");
+    assertThat(deadline(TrainingPlan.of(rest, 0))).isEqualTo("1m");
+    assertThat(deadline(plan(afterPruning(conv2(settings + " agents.deadline=20m")))))
+        .isEqualTo("20m");
+  }
+
+  @Test
+  void thePatienceOfARunWithNoiseShrinksWithItsDeadline() {
+    TrainingPlan first = conv2("privacy.epsilon=3 pruning.density=0.005 pruning.policy=magnitude");
+
+    assertThat(first.patience()).contains(Duration.ofHours(1));
+    assertThat(plan(afterPruning(first), "privacy.epsilon=3").patience())
+        .contains(Duration.ofMinutes(11));
   }
 
   @Test
