@@ -9,6 +9,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.UserError;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.RoundTraffic;
 import io.coppice.run.SizeLimit;
@@ -16,10 +17,13 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
 import io.coppice.run.view.RunCosts;
+import io.coppice.run.view.RunCosts.Traffic;
 import io.coppice.schemas.TrainingRun;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.math.RoundingMode;
+import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.DoubleConsumer;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
@@ -114,10 +118,21 @@ final class TrafficLimit {
           "%s is %s; the smallest limit that this run can meet is %s. %s",
           name, limit, MAX_TRAFFIC.type().writer().apply(smallest), remedy(draft, run));
     }
+    List<String> keepers = TrainingPlan.of(run, 0).keepers();
     draft.tell(
         Diagnostic.info(
-            "A partner with a keeper will send and receive about %s, within the limit of %s. Outages and restarts add to that.",
-            Figures.bytes(need / MARGIN), limit));
+            "%s will send and receive about %s, within the limit of %s. Outages and restarts add to that.",
+            keepers.stream().anyMatch(Role.PARTNER::includes)
+                ? "A partner with a keeper"
+                : "Each partner",
+            Figures.bytes(need / MARGIN),
+            limit));
+    if (!keepers.stream().allMatch(Role.PARTNER::includes)) {
+      draft.tell(
+          Diagnostic.info(
+              "The limit does not apply to keepers without data. Each will send and receive up to %s.",
+              Figures.bytes(forecast(draft, run, (costs, _) -> costs.keeper()))));
+    }
   }
 
   private static String remedy(RunDraft draft, TrainingRun run) {
@@ -140,12 +155,19 @@ final class TrafficLimit {
                 run.getRounds(), draft.hasDifferentialPrivacy() ? "" : " with more --local-steps");
   }
 
-  /** The smallest limit for a run and its statistics, in bytes. Keepers pay most. */
+  /** The smallest limit for a run, in bytes. */
   private static double need(RunDraft draft, TrainingRun run) {
-    double bytes = RunCosts.most(DensityDefaults.withPresentMask(draft, run)).keeper().total();
+    return MARGIN * forecast(draft, run, RunCosts::partner);
+  }
+
+  /** The bytes that one member transfers in a run and its statistics. */
+  private static double forecast(
+      RunDraft draft, TrainingRun run, BiFunction<RunCosts, TrainingPlan, Traffic> member) {
+    TrainingPlan training = DensityDefaults.withPresentMask(draft, run);
+    double bytes = member.apply(RunCosts.most(training), training).total();
     for (RunDraft first : draft.statistics().stream().toList()) {
-      bytes +=
-          RunCosts.most(TrainingPlan.of(new DefinitionBuilder(first).build(), 0)).keeper().total();
+      TrainingPlan statistics = TrainingPlan.of(new DefinitionBuilder(first).build(), 0);
+      bytes += member.apply(RunCosts.most(statistics), statistics).total();
     }
     // The forecast assumes a sparse checkpoint of the earlier run, but most policies leave a dense
     // one.
@@ -157,6 +179,6 @@ final class TrafficLimit {
             .filter(earlier -> !earlier.startsSparse() && !earlier.prunesNothing())
             .map(earlier -> RoundTraffic.modelBytes(earlier, 1))
             .orElse(0.0);
-    return MARGIN * bytes;
+    return bytes;
   }
 }

@@ -7,6 +7,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
+import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import java.security.KeyPair;
@@ -25,9 +26,15 @@ class CoalitionDefaultsTest {
   private static final KeyPair KEY = Signatures.newKeyPair();
 
   private static Facts coalition(String... declining) {
+    return coalition(List.of("x-keeper"), declining);
+  }
+
+  private static Facts coalition(List<String> servers, String... declining) {
     Facts.Members local =
         LocalPartners.of(
-            List.of("p", "q", "r", "s"), List.of("a", "b", "c", "d", "x-keeper"), _ -> KEY);
+            List.of("p", "q", "r", "s"),
+            Stream.concat(Stream.of("a", "b", "c", "d"), servers.stream()).toList(),
+            _ -> KEY);
     Map<String, NoiseTerms> terms = new TreeMap<>();
     NoiseTerms declines = new NoiseTerms(NoiseTerms.Need.OPTIONAL, 8, 0, false, false);
     Stream.of(declining)
@@ -117,6 +124,23 @@ class CoalitionDefaultsTest {
     assertThat(first.patience()).contains(Duration.ofHours(1));
     assertThat(plan(afterPruning(first), "privacy.epsilon=3").patience())
         .contains(Duration.ofMinutes(11));
+  }
+
+  @Test
+  void aTrafficLimitIsForThePartnerThatPaysMost() {
+    List<String> servers = List.of("x-keeper", "y-keeper");
+    Overrides given = new Overrides().set("rounds=8").set("max-traffic=2MB");
+    Plan devices = RunPlanner.plan(given, coalition(servers, "a", "b", "c", "d"));
+    Plan mixed = RunPlanner.plan(given, coalition(servers, "b", "c", "d"));
+
+    assertThat(RunCosts.most(TrainingPlan.of(devices.definition(), 0)).agent().total())
+        .isBetween(1.7e6, 2e6);
+    assertThat(devices.diagnostics().toString())
+        .contains("Each partner will send", "keepers without data. Each will send")
+        .doesNotContain("A partner with a keeper");
+    assertThat(RunCosts.most(TrainingPlan.of(mixed.definition(), 0)).keeper().total())
+        .isBetween(1.7e6, 2e6);
+    assertThat(mixed.diagnostics().toString()).contains("A partner with a keeper will send");
   }
 
   @Test

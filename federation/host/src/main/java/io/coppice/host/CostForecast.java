@@ -131,11 +131,10 @@ final class CostForecast {
     pruned.getPruning().setPolicy(byDefault.name());
     pruned.getPruning().setTargetDensity(MILD_DENSITY);
     pruned.getPruning().setDecisions(byDefault.schedule(pruned));
-    Function<RunCosts, Traffic> role = run.isPrivate() ? RunCosts::keeper : RunCosts::agent;
     double saving =
         1
-            - role.apply(RunCosts.most(TrainingPlan.of(pruned, 0))).total()
-                / role.apply(most).total();
+            - RunCosts.most(TrainingPlan.of(pruned, 0)).partner(run).total()
+                / most.partner(run).total();
     if (saving < MIN_SAVING) {
       return Optional.empty();
     }
