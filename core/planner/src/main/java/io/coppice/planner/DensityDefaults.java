@@ -78,7 +78,7 @@ final class DensityDefaults {
               "The run starts with all weights, because %s, and a sparse start harms trained ones. On untrained weights, --pruning prunefl saves more traffic.",
               InitialWeights.of(draft, run) == InitialWeights.TRAINED
                   ? "the file has trained or frozen weights"
-                  : "the file has no normalisation layers that show whether they are trained"));
+                  : "the file does not show whether they are trained"));
     }
     if (draft.given().has(START_DENSITY) && draft.continues()) {
       throw UserError.badInput(
@@ -168,10 +168,13 @@ final class DensityDefaults {
           Diagnostic.warning(
               "sparse-start-of-trained-weights",
               "The file has trained or frozen weights, and pruning before the training can cost them much accuracy. Freezing layers usually saves more traffic (docs/pytorch.md)."));
-    } else if (weights == InitialWeights.UNKNOWN) {
+    } else {
       draft.tell(
           Diagnostic.info(
-              "The file's weights are pruned and rescaled as if they were untrained. If they are trained, use --pruning magnitude."));
+              "%s. If they are trained, use --pruning magnitude.",
+              weights == InitialWeights.UNTRAINED
+                  ? "The file's weights look untrained, so they are pruned before the first round"
+                  : "The file's weights are pruned and rescaled as if they were untrained"));
     }
   }
 

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 
 /** What is known about the weights that a run starts from. Pruning harms trained ones far more. */
 enum InitialWeights {
-  /** From the seed, or from a file whose normalisation layers all have constant scales. */
+  /** From the seed, or from a file with constant scales throughout, and random weights. */
   UNTRAINED,
 
   /**
@@ -19,7 +19,7 @@ enum InitialWeights {
    */
   TRAINED,
 
-  /** From a file without normalisation layers. */
+  /** From a file whose normalisation layers, if it has any, prove neither. */
   UNKNOWN;
 
   /**
@@ -36,14 +36,61 @@ enum InitialWeights {
         || FineTuning.isExported(run)) {
       return TRAINED;
     }
-    ParameterLayout layout = ImportedNetwork.layout(model);
+    return of(ImportedNetwork.layout(model), draft.parameters().orElseThrow());
+  }
+
+  static InitialWeights of(ParameterLayout layout, float[] values) {
     List<ParameterTensor> scales =
         layout.tensors().stream().filter(tensor -> isScale(tensor, layout)).toList();
-    if (scales.isEmpty()) {
-      return UNKNOWN;
+    if (!scales.stream().allMatch(scale -> isConstant(scale, values))) {
+      return TRAINED;
     }
-    float[] values = draft.parameters().orElseThrow();
-    return scales.stream().allMatch(scale -> isConstant(scale, values)) ? UNTRAINED : TRAINED;
+    return !scales.isEmpty()
+            && followThroughout(scales, layout)
+            && layout.prunable().stream().allMatch(weight -> looksRandom(weight, values))
+        ? UNTRAINED
+        : UNKNOWN;
+  }
+
+  /**
+   * A new head or stem says nothing about a backbone without normalisation. But a transformer's
+   * block also has several layers in a row that no scale follows, so less than half may be such a
+   * row. The output layer never has a scale, and does not count.
+   */
+  private static boolean followThroughout(List<ParameterTensor> scales, ParameterLayout layout) {
+    int hidden = layout.prunable().size() - 1;
+    int row = 0;
+    for (int i = 0; i < hidden; i++) {
+      int from = layout.prunable().get(i).end();
+      int to = layout.prunable().get(i + 1).offset();
+      row = scales.stream().anyMatch(s -> s.offset() >= from && s.offset() < to) ? 0 : row + 1;
+      if (2 * row >= hidden) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Frozen or reset scales are constant in a trained network, too, but training also correlates the
+   * weights of different neurons. For random weights, the sum below is about chi-squared, and
+   * exceeds the bound of Laurent and Massart with a probability below exp(-12).
+   */
+  private static boolean looksRandom(ParameterTensor weight, float[] values) {
+    int pairs = weight.shape().getFirst() - 1;
+    int inputs = weight.size() / (pairs + 1);
+    double sum = 0;
+    for (int row = weight.offset() + inputs; row < weight.end(); row += inputs) {
+      double dot = 0;
+      double variance = Double.MIN_NORMAL;
+      for (int i = row; i < row + inputs; i++) {
+        double product = (double) values[i] * values[i - inputs];
+        dot += product;
+        variance += product * product;
+      }
+      sum += dot * dot / variance;
+    }
+    return sum <= pairs + 2 * Math.sqrt(12.0 * pairs) + 2 * 12 || isConstant(weight, values);
   }
 
   /**

@@ -44,6 +44,8 @@ class DensityDefaultsTest {
     "max-traffic=1GB, none, within the limit",
     "max-traffic=1GB pruning.policy=prunefl, none, within the limit",
     FILE + "untrained.npz pruning.density=0.2, probe, Embedding tables are never pruned",
+    FILE + "untrained.npz pruning.density=0.2, probe, look untrained",
+    FILE + "untrained.npz pruning.density=0.2, probe, use --pruning magnitude",
     FILE + "untrained.npz privacy=false, prunefl, ''",
     FILE + "trained.npz privacy=false, none, ''",
     FILE + "trained.npz pruning.density=0.2, magnitude, has trained or frozen weights",

@@ -155,8 +155,8 @@ class PruningDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "rounds=6, probe",
-    "rounds=150, probe",
+    "rounds=6, magnitude",
+    "rounds=150 pruning.policy=prunefl, probe",
     "privacy=false, magnitude",
     "privacy=false pruning.max-density=0.5, prunefl",
     "pruning.policy=snip, snip"
