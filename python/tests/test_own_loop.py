@@ -182,18 +182,28 @@ def test_noise_that_is_removed_before_the_step_is_no_checkpoint() -> None:
     assert federate(private(train)).any()
 
 
-def test_only_the_first_and_the_last_round_may_have_rate_0() -> None:
+def test_a_schedule_may_have_rate_0_only_at_its_start_and_in_the_last_round() -> None:
     def scheduled(*rates: float) -> LoopTrainer:
         def train(model: torch.nn.Module, data: Any, round: int) -> None:
             cross_entropy(model(data[:][0]), data[:][1]).backward()  # also moves the running statistics
             torch.optim.SGD(model.parameters(), rates[round]).step()
 
-        (trainer := private(train)).prepare({"rounds": 3})
+        (trainer := private(train)).prepare({"rounds": len(rates)})
         return trainer
 
-    federate(scheduled(0, 0.1, 0))
+    federate(scheduled(0, 0, 0, 0.1, 0), rounds=5)
     with pytest.raises(coppice.Refused, match="has not changed the weights in round 1, so no update was sent"):
         federate(scheduled(0.1, 0, 0))
+
+
+def test_a_loop_that_cannot_train_the_model_is_refused() -> None:
+    def with_another_optimiser(model: torch.nn.Module, data: Any) -> None:
+        cross_entropy(model(data[:][0]), data[:][1]).backward()
+        torch.optim.SGD(network().parameters(), 0.1).step()
+
+    for train in (lambda model, data: data[0], lambda model, data: loop(network(), data), with_another_optimiser):
+        with pytest.raises(coppice.Refused, match="has not changed the weights in round 1, .* new Trainer"):
+            federate(private(train))
 
 
 class Numbers:
