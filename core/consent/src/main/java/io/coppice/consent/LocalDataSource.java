@@ -570,9 +570,8 @@ public final class LocalDataSource implements PartnerData {
           "Your consent was for another kind of data. To extend it, run 'coppice join' in a terminal.");
     }
     if (asksOwner
-        && data.grouping().describesNoPeople()
         && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
-        && !home.describesNoPeople()) {
+        && !data.grouping().noPeopleClaim().map(home::hasConfirmed).orElse(true)) {
       throw new DataFormatException(
           "data.yaml says 'people: none', which needs your consent. To give it, run 'coppice join' in a terminal.");
     }

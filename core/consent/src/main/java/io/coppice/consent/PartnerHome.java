@@ -21,6 +21,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataKind;
 import io.coppice.data.Dataset;
+import io.coppice.data.NoPeopleClaim;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
@@ -92,14 +93,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The file with the names of the network's buffers that the owner has agreed to send. */
   public static final String BUFFERS = "buffers.txt";
 
-  /**
-   * The file in which the owner confirms that the rows describe no people. It holds false while the
-   * confirmation is pending.
-   */
-  public static final String NO_PEOPLE = "no-people.json";
+  /** The file with the {@link NoPeopleClaim} of the data, as they were last read. */
+  private static final String CLAIM = "no-people-claim.json";
 
-  /** The file that says whether the yes in {@link #NO_PEOPLE} also made noise optional. */
-  private static final String WAIVER = "no-people-waiver.json";
+  /** The file with the claim that the owner has confirmed. */
+  private static final String CONFIRMED = "no-people-confirmed.json";
 
   /** The file with the kind of the data, as they were last read. */
   private static final String DATA_KIND = "data-kind.json";
@@ -398,7 +396,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /**
    * Returns whether the owner requires differential privacy. Only owners of tabular data are asked
-   * that. An owner who has confirmed {@link #NO_PEOPLE} need not answer, while that confirmation
+   * that. An owner who has confirmed {@code people: none} need not answer, while that confirmation
    * lasts.
    */
   public Need noise() {
@@ -424,33 +422,44 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   private boolean waivesNoise() {
-    return describesNoPeople() && answer(WAIVER).orElse(false);
+    return claim().flatMap(this::confirmation).filter(Confirmation::waivesNoise).isPresent();
   }
 
   /**
-   * Stores the owner's yes to {@code people: none}, unless that line was removed while the question
-   * was open.
+   * Stores the owner's yes to {@code people: none}. It counts only while the data make this claim.
    *
    * @param waivesNoise whether the question has said that a yes makes differential privacy optional
    */
-  public void confirmNoPeople(boolean waivesNoise) {
-    if (answer(NO_PEOPLE).isPresent()) {
-      remember(WAIVER, waivesNoise);
-      remember(NO_PEOPLE, true);
-    }
+  public void confirmNoPeople(NoPeopleClaim claim, boolean waivesNoise) {
+    writeJson(CONFIRMED, new Confirmation(claim, waivesNoise));
   }
 
-  /** Whether data.yaml says {@code people: none}, and the owner has confirmed that. */
+  /** Whether data.yaml says {@code people: none}, and the owner has confirmed it for these data. */
   public boolean describesNoPeople() {
-    return answer(NO_PEOPLE).orElse(false);
+    return claim().filter(this::hasConfirmed).isPresent();
   }
+
+  /** The claim of the data as they were last read, whether or not it is confirmed. */
+  public Optional<NoPeopleClaim> claim() {
+    return read(CLAIM, NoPeopleClaim.class);
+  }
+
+  public boolean hasConfirmed(NoPeopleClaim claim) {
+    return confirmation(claim).isPresent();
+  }
+
+  private Optional<Confirmation> confirmation(NoPeopleClaim claim) {
+    return read(CONFIRMED, Confirmation.class).filter(yes -> claim.equals(yes.claim()));
+  }
+
+  private record Confirmation(NoPeopleClaim claim, boolean waivesNoise) {}
 
   /**
    * Opens the questions that newly read data raise. Call it before any run can use them. The
    * questions are stored, so that the owner can answer from a process that reads no data.
    */
   void noteData(Dataset data) {
-    noteDeclaration(data.grouping().describesNoPeople());
+    noteClaim(data.grouping().noPeopleClaim());
     if (data.kind().getsNoiseByDefault()) {
       openNoiseQuestion();
     }
@@ -461,7 +470,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Like {@link #noteData}, for a partner that reads no data itself. */
   public void noteNoData() {
-    noteDeclaration(false);
+    noteClaim(Optional.empty());
     delete(DATA_KIND);
   }
 
@@ -499,13 +508,13 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
   }
 
-  /**
-   * Marks {@link #NO_PEOPLE} as pending when data.yaml first declares {@code people: none}. It
-   * clears the answer when that declaration is removed.
-   */
-  private void noteDeclaration(boolean describesNoPeople) {
-    if (describesNoPeople != answer(NO_PEOPLE).isPresent()) {
-      write(NO_PEOPLE, describesNoPeople ? JSON.valueToTree(new Answer(false)) + "\n" : "");
+  /** Stores the data's claim. Removing {@code people: none} also takes back the owner's yes. */
+  private void noteClaim(Optional<NoPeopleClaim> claim) {
+    if (claim.isEmpty()) {
+      delete(CLAIM);
+      delete(CONFIRMED);
+    } else if (!claim.equals(claim())) {
+      writeJson(CLAIM, claim.get());
     }
   }
 

@@ -203,7 +203,7 @@ class LocalDataSourceTest {
     LocalDataSource data = start();
     TrainingPlan run = run(data);
     assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
-    home.remember(PartnerHome.NO_PEOPLE, true);
+    home.confirmNoPeople(home.claim().orElseThrow(), false);
     Dataset used = data.samplesFor(run).preprocess(run).train();
     assertThat(RareValueSuppression.people(used)).isEqualTo(240);
     assertThat(RareValueSuppression.protect(used).size()).isEqualTo(240);
@@ -211,7 +211,24 @@ class LocalDataSourceTest {
     assertThat(data.newest().records().length).isEqualTo(machines);
 
     home.noteNoData();
-    assertThat(home.answer(PartnerHome.NO_PEOPLE)).isEmpty();
+    assertThat(home.describesNoPeople()).isFalse();
+  }
+
+  @Test
+  void aYesForMachinesDoesNotCoverTheNextExportOfPatients() throws IOException {
+    exportMachines("machine", 12);
+    clinic.options("people: none\ntogether: machine");
+    LocalDataSource data = start();
+    home.confirmNoPeople(home.claim().orElseThrow(), true);
+    exportMachines("machine", 14);
+    assertThat(data.readNow()).isTrue();
+    assertThat(home.describesNoPeople()).as("with more rows").isTrue();
+
+    exportMachines("patient", 12);
+    clinic.options("people: none\ntogether: patient");
+    assertThat(data.readNow()).isTrue();
+    TrainingPlan run = run(data);
+    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
   }
 
   @Test

@@ -133,6 +133,11 @@ public class SampleGroups {
     return false;
   }
 
+  /** What the owner must confirm; empty unless {@link #describesNoPeople}. */
+  public Optional<NoPeopleClaim> noPeopleClaim() {
+    return Optional.empty();
+  }
+
   private long origin(int sample) {
     return hasCrops() ? origins.get(sample).orElse(content(sample)) : content(sample);
   }

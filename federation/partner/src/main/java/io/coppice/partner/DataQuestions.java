@@ -1,6 +1,7 @@
 package io.coppice.partner;
 
 import io.coppice.consent.PartnerHome;
+import io.coppice.data.NoPeopleClaim;
 import io.coppice.protocol.relay.NoiseTerms;
 import java.util.HashSet;
 import java.util.Optional;
@@ -25,7 +26,7 @@ final class DataQuestions {
   private final PartnerHome home;
   private final Approver approver;
   private final Consumer<String> say;
-  private final Set<Class<?>> asked = new HashSet<>();
+  private final Set<Object> asked = new HashSet<>();
 
   DataQuestions(PartnerHome home, Approver approver, Consumer<String> say) {
     this.home = home;
@@ -37,12 +38,9 @@ final class DataQuestions {
   boolean ask() {
     int before = asked.size();
     // This comes first, because a yes settles the question about noise.
-    if (!home.answer(PartnerHome.NO_PEOPLE).orElse(true)) {
-      var question = new Question.NoPeople(home.noise() == NoiseTerms.Need.UNANSWERED);
-      confirm(question, () -> home.confirmNoPeople(question.waivesNoise()), PEOPLE_KEPT);
-    }
+    home.claim().filter(claim -> !home.hasConfirmed(claim)).ifPresent(this::askAboutPeople);
     Question noise = new Question.Noise();
-    if (home.noise() == NoiseTerms.Need.UNANSWERED && asked.add(noise.getClass())) {
+    if (home.noise() == NoiseTerms.Need.UNANSWERED && asked.add(noise)) {
       approver.approve(noise).ifPresentOrElse(home::rememberNoise, () -> say.accept(NOISE_KEPT));
     }
     home.dataKind()
@@ -50,12 +48,21 @@ final class DataQuestions {
         .ifPresent(
             kind ->
                 confirm(
-                    new Question.Columns(kind), () -> home.cover(Optional.of(kind)), COLUMNS_KEPT));
+                    kind,
+                    new Question.Columns(kind),
+                    () -> home.cover(Optional.of(kind)),
+                    COLUMNS_KEPT));
     return asked.size() > before;
   }
 
-  private void confirm(Question question, Runnable store, String otherwise) {
-    if (!asked.add(question.getClass())) {
+  private void askAboutPeople(NoPeopleClaim claim) {
+    var question = new Question.NoPeople(claim, home.noise() == NoiseTerms.Need.UNANSWERED);
+    confirm(
+        claim, question, () -> home.confirmNoPeople(claim, question.waivesNoise()), PEOPLE_KEPT);
+  }
+
+  private void confirm(Object subject, Question question, Runnable store, String otherwise) {
+    if (!asked.add(subject)) {
       return;
     }
     if (approver.approve(question).orElse(false)) {

@@ -2,6 +2,7 @@ package io.coppice.partner;
 
 import io.coppice.consent.RunConsent;
 import io.coppice.data.DataKind;
+import io.coppice.data.NoPeopleClaim;
 import io.coppice.planner.Recipe.Risk;
 import java.nio.file.Path;
 import java.util.List;
@@ -78,7 +79,7 @@ public sealed interface Question {
    * @param waivesNoise whether a yes also makes differential privacy optional while the declaration
    *     stays, so that {@link Noise} is not asked
    */
-  record NoPeople(boolean waivesNoise) implements Question {}
+  record NoPeople(NoPeopleClaim claim, boolean waivesNoise) implements Question {}
 
   /**
    * At the first start with a custom {@code Trainer}: may the operator supply the initial weights,

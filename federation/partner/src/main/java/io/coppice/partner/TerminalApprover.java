@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.consent.RunConsent;
 import io.coppice.data.DataKind;
@@ -123,6 +124,9 @@ public final class TerminalApprover implements Approver {
         instead of 50 people. So their sums can reveal the readings and faults of a single machine,
         and when it was added or removed. Say no if a row can be traced to a person, such as a driver.\
         """);
+    out.printf(
+        "A yes counts only for a table with these columns: %s.%n",
+        Figures.list(machines.claim().columns(), 20));
     if (machines.waivesNoise()) {
       out.println(
           """

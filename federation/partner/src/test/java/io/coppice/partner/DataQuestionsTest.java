@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataKind;
+import io.coppice.data.NoPeopleClaim;
 import io.coppice.protocol.relay.NoiseTerms.Need;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,10 +18,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DataQuestionsTest {
 
-  private static final Question NO_PEOPLE = new Question.NoPeople(true);
+  private static final NoPeopleClaim CLAIM =
+      new NoPeopleClaim(Optional.empty(), Optional.empty(), List.of("label", "x", "y"));
+  private static final Question NO_PEOPLE = new Question.NoPeople(CLAIM, true);
   private static final Question NOISE = new Question.Noise();
 
   @TempDir private Path directory;
@@ -32,10 +37,15 @@ class DataQuestionsTest {
   }
 
   private void read(String options) throws IOException {
+    read(options, "x,y,label");
+  }
+
+  private void read(String options, String header) throws IOException {
     Files.writeString(directory.resolve("data.yaml"), options);
-    Stream<String> rows = IntStream.range(0, 400).mapToObj(i -> 37 * i % 101 + ".5," + i % 3 % 2);
+    Stream<String> rows =
+        IntStream.range(0, 400).mapToObj(i -> 37 * i % 101 + ".5," + i % 17 + "," + i % 3 % 2);
     Path table =
-        Files.write(directory.resolve("t.csv"), Stream.concat(Stream.of("x,label"), rows).toList());
+        Files.write(directory.resolve("t.csv"), Stream.concat(Stream.of(header), rows).toList());
     var _ = new LocalDataSource(home, table, _ -> {});
   }
 
@@ -83,19 +93,43 @@ class DataQuestionsTest {
   void aDemandForNoiseStays() throws IOException {
     home.rememberNoise(true);
     read("people: none");
-    assertThat(ask(true)).containsExactly(new Question.NoPeople(false));
+    assertThat(ask(true)).containsExactly(new Question.NoPeople(CLAIM, false));
     assertThat(home.noise()).isEqualTo(Need.REQUIRED);
   }
 
   @Test
   void aYesCountsOnlyForWhatItsQuestionSaid() throws IOException {
     read("people: none");
-    home.remember(PartnerHome.NO_PEOPLE, true); // as older versions have stored it
+    home.confirmNoPeople(CLAIM, false);
     assertThat(ask()).containsExactly(NOISE);
 
-    read(""); // while the question is open
-    home.confirmNoPeople(true);
-    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+    for (String options : List.of("", "people: none\nlabel: x")) {
+      read(options); // while the question is open
+      home.confirmNoPeople(CLAIM, true);
+      assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', 'x,age,label'", "label: x, 'x,y,label'", "together: x, 'x,y,label'"})
+  void otherDataNeedANewYesWhileJoinRuns(String option, String header) throws IOException {
+    var questions = new DataQuestions(home, _ -> Optional.of(true), _ -> {});
+    read("people: none");
+    assertThat(questions.ask()).isTrue();
+
+    read("people: none\n" + option, header);
+    assertThat(home.describesNoPeople()).isFalse();
+    assertThat(home.limit().orElseThrow().always()).as("noise is required").isTrue();
+    assertThat(questions.ask()).isTrue();
+    assertThat(home.describesNoPeople()).isTrue();
+  }
+
+  @Test
+  void anOlderYesThatNamesNoDataIsAskedAgain() throws IOException {
+    home.remember("no-people.json", true);
+    home.remember("no-people-waiver.json", true);
+    read("people: none");
+    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE);
   }
 
   @Test

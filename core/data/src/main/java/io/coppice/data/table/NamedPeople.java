@@ -4,6 +4,7 @@ import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Moments;
+import io.coppice.data.NoPeopleClaim;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.SampleGroups;
 import io.coppice.data.Timeline;
@@ -201,6 +202,18 @@ public final class NamedPeople extends SampleGroups {
   @Override
   public boolean describesNoPeople() {
     return table.isPresent() && table.get().options().people().isPresent();
+  }
+
+  @Override
+  public Optional<NoPeopleClaim> noPeopleClaim() {
+    return table
+        .filter(_ -> describesNoPeople())
+        .map(
+            source ->
+                new NoPeopleClaim(
+                    source.options().label(),
+                    person.map(Column::title),
+                    source.allColumns().stream().map(Column::title).sorted().toList()));
   }
 
   /**
