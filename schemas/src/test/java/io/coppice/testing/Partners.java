@@ -62,7 +62,7 @@ public final class Partners {
   }
 
   /**
-   * Makes a run private.
+   * Makes a run private. If it would upload importance, it prunes nothing instead.
    *
    * @param agents public keys by agent; the agents belong to the partners in turn
    */
@@ -73,6 +73,9 @@ public final class Partners {
         (id, key) -> trusted.add(vouchFor(id, key, names().get(trusted.size() % keys.size()))));
     List<Partner> partners = new ArrayList<>();
     known().forEach((name, key) -> partners.add(new Partner(name, key)));
+    if (run.getPruning().getPolicy().equals("prunefl")) {
+      run.getPruning().setPolicy("none");
+    }
     run.getTraining().setBatchSize(MIN_SAMPLES);
     run.getTraining().setServerMomentum(0);
     run.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);

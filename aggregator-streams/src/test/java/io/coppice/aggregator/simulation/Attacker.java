@@ -73,7 +73,7 @@ final class Attacker {
   }
 
   String attack(SimulatedRun run) {
-    return switch (random.nextInt(13)) {
+    return switch (random.nextInt(14)) {
       case 0, 1, 2 -> mutate(pick(PARTNERS_TOPICS));
       case 3 -> copy(pick(PARTNERS_TOPICS));
       case 4 -> mutate(pick(EVIDENCE));
@@ -83,6 +83,7 @@ final class Attacker {
       case 9 -> misbehave(run, run.run.isPrivate() ? pick(SimulatedRun.PARTNERS) : HOSTILE);
       case 10 -> sendKept();
       case 11 -> defineOddRun();
+      case 12 -> askForImportance();
       default -> anticipate("run-" + random.nextInt(3));
     };
   }
@@ -252,6 +253,14 @@ final class Attacker {
           new AgentJoined(id, agent, Instant.EPOCH, 100, 50L, null, key, null));
     }
     return "defined " + id + " with " + mutant.change();
+  }
+
+  /** Skips the planner, and defines a private run that uploads importance. */
+  private String askForImportance() {
+    String id = "hostile-" + mutants.size();
+    byte[] value = SimulatedLog.encode(Topic.RUNS, SimulatedRun.withImportance(id, random));
+    write(new Raw(Topic.RUNS, log.runPartition(id), id.getBytes(UTF_8), value));
+    return "defined " + id;
   }
 
   /** Submits to a run that may not be defined yet. */

@@ -225,6 +225,13 @@ final class SimulatedRun {
     boolean isNoisy = random.nextBoolean();
     if (!isNoisy && random.nextBoolean()) {
       makeOwnNetwork(builder);
+    } else if (!isNoisy && random.nextBoolean()) {
+      makeTable(builder);
+    }
+    if (!isNoisy && builder.getPruning().getPolicy().equals("prunefl")) {
+      builder.getPruning().setPolicy("magnitude");
+      builder.getPruning().setTargetDensity(0.5);
+      builder.getPruning().setDecisions(MaskPolicy.named("magnitude").schedule(builder.build()));
     }
     TrainingRun run =
         new Partners(SimulatedRun::key, PARTNERS).makePrivate(builder, agents).build();
@@ -235,6 +242,14 @@ final class SimulatedRun {
     }
     run.getParticipation().setQuorum(run.getPrivacy().getQuorum());
     return run;
+  }
+
+  /** A private run whose only fault is that it uploads importance, with or without a schedule. */
+  static TrainingRun withImportance(String id, Random random) {
+    TrainingRun run = makePrivate(TrainingRun.newBuilder(AggregatorDriver.run(id)), random);
+    run.getPruning().setPolicy("prunefl");
+    run.getPruning().setDecisions(random.nextBoolean() ? MaskPolicy.of(run).schedule(run) : null);
+    return TrainingPlan.withUpdateRules(run);
   }
 
   static KeyPair key(String name) {

@@ -14,6 +14,7 @@ import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.StopCause;
@@ -137,6 +138,9 @@ final class Simulation {
           .as("audit of " + other.id())
           .isEmpty();
     }
+    assertThat(log.runs())
+        .as("private runs that upload importance")
+        .noneMatch(run -> run.isPrivate() && run.upload() != DecisionUpload.NOTHING);
     checkRejects();
     assertThat(telemetry.faults()).as("faults that keep the aggregator unready").isEmpty();
     checkThatNothingChanges();

@@ -26,7 +26,6 @@ import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Architecture;
-import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.LocalTraining;
@@ -65,12 +64,6 @@ record DefinitionBuilder(RunDraft draft) {
     refuse(DefinitionValidator.problems(run));
     refuse(DefinitionValidator.refusals(run));
     if (run.getPrivacy() != null) {
-      if (run.getPruning().getDecisions().getUpload() != DecisionUpload.NOTHING) {
-        throw error(
-            POLICY,
-            "Policy %s needs uploads of importance, which private runs do not have; choose another, such as probe."
-                .formatted(policy.name()));
-      }
       Integer asked = run.getParticipation().getParticipants();
       if (asked != null && asked < run.getPrivacy().getQuorum()) {
         throw error(

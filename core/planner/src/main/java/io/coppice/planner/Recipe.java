@@ -23,7 +23,6 @@ import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -80,10 +79,6 @@ public final class Recipe {
         found.put(setting.key(), value.get());
       }
     }
-    // No private run is planned with this upload, but an operator can write any schedule.
-    if (run.upload() != DecisionUpload.NOTHING) {
-      found.put("pruning.decisions.upload", "importance");
-    }
     found.putAll(fineRamps(run.dataSpec()));
     return found;
   }
@@ -117,7 +112,7 @@ public final class Recipe {
         .filter(setting -> setting.key().equals(key))
         .findAny()
         .map(setting -> usual(run, setting, choices).text())
-        .orElse(key.equals(RAMPS) ? "fewer" : "nothing");
+        .orElse("fewer"); // for RAMPS, which is not a setting
   }
 
   /** Returns each deviation as a text for the owner, such as {@code training.batch 5000}. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
@@ -21,6 +22,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DensityDefaultsTest {
 
@@ -127,18 +129,16 @@ class DensityDefaultsTest {
         .isEqualTo(first.definition().getPruning().getTargetDensity());
   }
 
-  @Test
-  void ownersAreAskedAboutAForgedUploadOfImportance() {
-    TrainingRun forged = plan("").definition();
-    forged.getPruning().getDecisions().setUpload(DecisionUpload.IMPORTANCE);
-    assertThat(Recipe.deviations(TrainingPlan.of(forged, 0)))
-        .containsOnlyKeys("pruning.decisions.upload");
-  }
+  @ParameterizedTest
+  @ValueSource(strings = {"", "privacy.epsilon=8 pruning.policy=prunefl"})
+  void everyReaderRefusesAForgedUploadOfImportance(String settings) {
+    TrainingRun forged = plan(settings).definition();
+    assertThat(DefinitionRules.fault(forged)).isEmpty();
 
-  @Test
-  void aForgedUploadOfImportanceIsInvalidWithNoise() {
-    TrainingRun forged = plan("privacy.epsilon=8 pruning.policy=prunefl").definition();
     forged.getPruning().getDecisions().setUpload(DecisionUpload.IMPORTANCE);
+    assertThat(DefinitionRules.fault(forged).orElseThrow()).contains("uploads of importance");
+    forged.getPruning().setDecisions(null); // that also means importance
+    assertThat(DefinitionRules.fault(forged).orElseThrow()).contains("uploads of importance");
     assertThat(DefinitionValidator.fault(forged).orElseThrow()).contains("needs uploads");
   }
 }

@@ -52,7 +52,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** An operator forges the sums of a real run on plain Kafka, alone or with one keeper. */
@@ -63,7 +62,7 @@ class ReceiptsTest {
   private static final Partners PARTNERS = new Partners("east", "north", "west");
   private static final String[] AGENTS = {"agent-0", "agent-1", "agent-2"};
 
-  /** The last round, which also has importance. No later signature can expose a forgery in it. */
+  /** The last round. No later signature can expose a forgery in it. */
   private static final int LAST = 2;
 
   private static LocalCluster cluster;
@@ -80,7 +79,6 @@ class ReceiptsTest {
     TrainingRun.Builder draft =
         TestRuns.small(
             "receipts", LAST + 1, new Participation(3, 3, Definitions.NO_DEADLINE, null));
-    draft.getPruning().setReconfigureEvery(LAST);
     run = cluster.define(cluster.makePrivate(draft, PARTNERS, AGENTS));
     cluster.startKeepers(PARTNERS, memory);
     Stream.of(AGENTS).forEach(agent -> cluster.startAgent(run, agent));
@@ -133,9 +131,9 @@ class ReceiptsTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"AGGREGATES, 0", "AGGREGATES, 2", "IMPORTANCE, 2"})
-  void nobodyAcceptsAFlippedBit(Topic topic, int round) throws Exception {
-    forge(topic, round, 0, values -> values.put(0, (byte) (values.get(0) ^ 1)));
+  @ValueSource(ints = {0, LAST})
+  void nobodyAcceptsAFlippedBit(int round) throws Exception {
+    forge(Topic.AGGREGATES, round, 0, values -> values.put(0, (byte) (values.get(0) ^ 1)));
 
     assertRefused();
     List<SumReceipt> signed = new ArrayList<>();
@@ -207,9 +205,7 @@ class ReceiptsTest {
     String checker = forgeLastDelta(0.01f);
     signAll(0);
 
-    // The operator would also have to forge the mask that follows.
-    assertThat(keep(run.keepers().getFirst(), new ArrayList<>()).orElse("masks"))
-        .startsWith("masks");
+    assertThat(keep(run.keepers().getFirst(), new ArrayList<>())).isEmpty();
     assertThat(log.verify().violation().orElseThrow())
         .hasMessageContainingAll("not the sum", "Keeper " + checker + " has signed for this sum");
   }

@@ -45,7 +45,7 @@ class RunCostsTest {
   }
 
   @Test
-  void aPrivateRunWithImportance(LocalCluster cluster, @TempDir Path memory) throws Exception {
+  void aPrivateRun(LocalCluster cluster, @TempDir Path memory) throws Exception {
     Partners partners = new Partners("east", "north", "west");
     cluster.startKeepers(partners, memory);
     compare(cluster, cluster.makePrivate(draft("private-costs"), partners, AGENTS));
@@ -70,10 +70,7 @@ class RunCostsTest {
       assertThat(3 * (partner.up() - overhead.up()))
           .isCloseTo(bytes(log, Topic.UPDATES), withinPercentage(10));
       // A keeper reads a third of the four in six updates that others have sent.
-      double checked =
-          run.isPrivate()
-              ? bytes(log, Topic.UPDATES) * 4 / 6 / 3 + bytes(log, Topic.IMPORTANCE)
-              : 0;
+      double checked = run.isPrivate() ? bytes(log, Topic.UPDATES) * 4 / 6 / 3 : 0;
       assertThat(partner.down() - overhead.down())
           .isCloseTo(bytes(log, Topic.AGGREGATES, Topic.MASKS) + checked, withinPercentage(10));
     }

@@ -2,6 +2,7 @@ package io.coppice.protocol.definition;
 
 import io.coppice.protocol.Role;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Partner;
@@ -33,6 +34,13 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
         "pruning.initial",
         "In a private run no agent can prune the model alone, because its mask would reveal"
             + " something about its data; leave pruning.initial out.");
+    // With a second sum about the same gradients, an update withstands one colluder fewer.
+    problems.expect(
+        RunDefinition.upload(run) == DecisionUpload.NOTHING,
+        "pruning.policy",
+        "Policy %s needs uploads of importance, which private runs do not have; choose another,"
+            + " such as probe.",
+        run.getPruning().getPolicy());
     problems.expect(
         run.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         "evaluation.mode",

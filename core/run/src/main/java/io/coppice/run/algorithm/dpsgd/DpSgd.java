@@ -11,7 +11,6 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.UpdateLimits;
 import io.coppice.run.algorithm.NetworkAlgorithm;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
@@ -92,11 +91,6 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
         training.getBatchSize() == 1,
         Settings.BATCH,
         "With privacy.epsilon, agents use all records, one at a time; leave training.batch out.");
-    problems.expect(
-        defined.upload() == DecisionUpload.NOTHING,
-        Settings.POLICY,
-        "Policy %s needs uploads, which privacy.epsilon does not cover; use none, probe, units, magnitude or snip.",
-        run.getPruning().getPolicy());
     problems.expect(
         defined.layout().tensors().stream().allMatch(tensor -> tensor.role().learned()),
         Settings.NETWORK,
