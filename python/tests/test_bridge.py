@@ -1,14 +1,16 @@
 """The script's side of the pipe. PythonPartnersTest takes part in real runs."""
 
+import math
 import os
 from pathlib import Path
+from typing import Any
 
 import pytest
 import torch
 from test_training import cross_entropy, samples
 
 import coppice
-from coppice._pipe.bridge import prepared
+from coppice._pipe.bridge import own_score, prepared
 from coppice._pipe.terminal import read_answer
 from coppice._torch.sgd import SgdTrainer
 
@@ -58,3 +60,14 @@ def test_model_keeps_its_weights_if_those_of_the_run_are_suspect() -> None:
         model[1].running_var += 1000
         raise coppice.SuspectModel("ruined")
     assert model[0].weight.equal(before) and model[1].running_var.tolist() == [1, 1, 1]
+
+
+@pytest.mark.parametrize(("returned", "expected"), [
+    ({"dice_loss": 0.3, "val/Dice": 0.8, "samples": 70}, {"loss": 0.3, "quality": 0.8}),
+    ({"rmse": math.nan}, {"loss": math.inf}),
+    ({"seconds": 3}, {"loss": pytest.approx(math.log(3)), "quality": pytest.approx(0.33, abs=0.2)}),  # of the samples
+    ("no numbers", {"reason": "SCRIPT"})])
+def test_a_model_is_scored_by_what_the_names_tell(returned: Any, expected: dict[str, Any]) -> None:
+    trainer = SgdTrainer(torch.nn.Linear(4, 3), samples(), cross_entropy, "cpu", lambda _: returned)
+    score = own_score(trainer, 0 * trainer.network.vector())
+    assert {name: score.get(name) for name in expected} == expected

@@ -358,3 +358,17 @@ def test_scores_are_published_only_with_loss_and_samples() -> None:
 def test_an_exception_shows_the_line_of_the_script(capsys: pytest.CaptureFixture[str]) -> None:
     assert "KeyError" in reply(lambda model, data: {}["my own line"], None)["refused"]
     assert '{}["my own line"]' in capsys.readouterr().err
+
+
+def test_the_mean_loss_of_a_loop_is_seen_although_it_returns_none() -> None:
+    backward = torch.autograd.backward
+
+    def silent(model: torch.nn.Module, data: Any) -> None:
+        optimiser = torch.optim.SGD(model.parameters(), 0.1)
+        for offset in (1, 3):
+            total = sum(value.sum() for value in model.parameters())
+            (total - total.detach() + offset).backward()
+            optimiser.step()
+
+    trained = one_round(private(silent))
+    assert (trained.loss, trained.seen_loss) == (None, 2) and torch.autograd.backward is backward

@@ -105,7 +105,7 @@ class LoopTrainer(TorchTrainer):
         continuity = Continuity(self.network, work, self.earlier)
         model.zero_grad()
         with (register_optimizer_step_pre_hook(self.before_step), masking.hooked(), continuity.hooked(),
-              cohort.watched()):
+              cohort.watched(), seen_losses() as losses):
             returned = self.loop(model, cohort.view(), **({"round": work.round} if self.takes_round else {}))
         self.check_reads(cohort)
         self.check_precision("Your trainer has converted it: switch that off, as with bf16=False for TRL.")
@@ -124,7 +124,27 @@ class LoopTrainer(TorchTrainer):
             # Only proportions may count, or one partner's loss scaling or many steps would outvote all others.
             gradients = self.network.joined(masking.gradients) if masking.gradients else delta.copy()
             gradients *= len(work.batches) / (np.linalg.norm(gradients) or 1)
-        return Trained(delta, gradients, as_loss(returned))
+        seen = as_loss(torch.stack(losses).mean()) if losses else None
+        return Trained(delta, gradients, as_loss(returned), seen)
+
+
+@contextlib.contextmanager
+def seen_losses() -> Iterator[list[torch.Tensor]]:
+    """Collects each number that backward() is called on. PyTorch has no hook for that."""
+    losses: list[torch.Tensor] = []
+    backward: Callable[..., None] = torch.autograd.backward
+
+    def noting(tensors: Any, *arguments: Any, **options: Any) -> None:
+        if isinstance(tensors, torch.Tensor) and tensors.numel() == 1:
+            loss = tensors.detach().float().reshape(())  # stays on the device, so that no step waits for a GPU
+            losses.append(loss.to(losses[0].device) if losses else loss)
+        backward(tensors, *arguments, **options)
+
+    torch.autograd.backward = noting
+    try:
+        yield losses
+    finally:
+        torch.autograd.backward = backward
 
 
 def as_loss(returned: Any) -> float | None:

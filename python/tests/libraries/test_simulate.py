@@ -55,6 +55,27 @@ def test_coppice_can_train_too() -> None:
     assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
 
 
+def test_a_last_model_that_scores_far_worse_than_the_first_is_held_back() -> None:
+    model = network()
+    first = next(model.parameters()).clone()
+
+    def test(tested: torch.nn.Module) -> dict[str, float]:
+        return {"accuracy": 0.95 if next(tested.parameters()).equal(first) else 0.2}
+
+    with pytest.raises(coppice.SuspectModel, match=r"began with score 0\.950, and ended with score 0\.200"):
+        coppice.simulate(model=model, data=samples(180), train=loop, test=test, rounds=1)
+    assert next(model.parameters()).equal(first)
+
+
+def test_with_noise_a_far_worse_score_only_warns(capfd: pytest.CaptureFixture[str]) -> None:
+    model = network()
+    first = next(model.parameters()).clone()
+    coppice.simulate(
+        model=model, data=samples(180), loss=cross_entropy, rounds=2, settings={"privacy.epsilon": 8},
+        test=lambda tested: {"accuracy": 0.95 if next(tested.parameters()).equal(first) else 0.2})
+    assert "the noise may be too strong" in "".join(capfd.readouterr())
+
+
 def test_settings_may_be_booleans_and_no_score_is_lost() -> None:
     run = coppice.simulate(
         model=network(), data=samples(180), train=loop, test=lambda _: {"density": 7}, rounds=1,
