@@ -1,6 +1,7 @@
 package io.coppice.system;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassTransform;
@@ -20,6 +21,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Map;
 import java.util.jar.Attributes;
+import java.util.jar.JarEntry;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 
@@ -54,7 +56,14 @@ public final class SkewedClock {
     manifest.getMainAttributes().putValue("Premain-Class", SkewedClock.class.getName());
     try (OutputStream out = Files.newOutputStream(jar);
         JarOutputStream entries = new JarOutputStream(out, manifest)) {
-      entries.finish(); // the classes are on the class path
+      // The launcher's class path lacks the tests.
+      for (Class<?> type : SkewedClock.class.getNestMembers()) {
+        String file = type.getName().replace('.', '/') + ".class";
+        entries.putNextEntry(new JarEntry(file));
+        try (InputStream code = type.getResourceAsStream("/" + file)) {
+          code.transferTo(entries);
+        }
+      }
     }
     return "-javaagent:" + jar + "=" + skew;
   }
