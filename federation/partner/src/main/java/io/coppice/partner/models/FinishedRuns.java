@@ -152,14 +152,16 @@ final class FinishedRuns {
       if (waits.provisional(key(run)).filter(old -> old.figures() == figures(view)).isPresent()) {
         readUpTo.put(key(run), grown.get(key(run))); // the new records are no scores of this run
       } else if (view.lastClosedRound() < 0 || view.isArchived() || beaten.contains(run.id())) {
-        noteConsidered(run);
+        if (isProvisional(run)) {
+          waits.choose(series, Optional.empty());
+        }
       } else if (mayGrow(view, view.expectsVerdict() ? LAST_TEST : FIRST_TEST)
           || waiting.contains(series)
           || !take(view, series, taker)) {
         waiting.add(series);
-      } else {
-        noteConsidered(run);
+        continue;
       }
+      noteConsidered(run);
     }
     // Poll again for runs that only lack their final event. The partner no longer joins such a run,
     // so nothing else would signal its end.
@@ -218,7 +220,8 @@ final class FinishedRuns {
     TrainingPlan run = view.run();
     Optional<Integer> round = Optional.empty();
     try {
-      round = Optional.of(choose(view, series, taker));
+      int best = choose(view, series, taker);
+      round = Optional.of(best).filter(_ -> isUsable(view));
     } catch (Violation e) {
       if (mayGrow(view, LAST_TEST)) {
         return false; // the final pruning mask may not be published yet
@@ -251,6 +254,10 @@ final class FinishedRuns {
     return true;
   }
 
+  private static boolean isUsable(RunView view) {
+    return Assessment.of(view).level().compareTo(Assessment.Level.DOUBTFUL) < 0;
+  }
+
   /** Chooses the best round, offers its model, and returns its number. */
   private int choose(RunView view, String series, Taker taker)
       throws IOException, InterruptedException {
@@ -262,14 +269,13 @@ final class FinishedRuns {
     }
     int round = ResultChoice.of(view).round();
     Optional<Integer> earlier = waits.provisional(key(run)).flatMap(Provisional::round);
-    if (earlier.equals(Optional.of(round))
-        && Assessment.of(view).level().compareTo(Assessment.Level.DOUBTFUL) < 0) {
+    if (earlier.equals(Optional.of(round)) && isUsable(view)) {
       say.info(
           "More test scores of run %s have arrived, and its best model stays the same.", run.id());
       var _ = assess(view);
       return round;
     }
-    if (earlier.isPresent()) {
+    if (isProvisional(run)) {
       say.info(
           "More test scores of run %s have arrived, so its best model is chosen again.", run.id());
       store.retract(series, run.id()); // so that the new choice meets the same rival as elsewhere

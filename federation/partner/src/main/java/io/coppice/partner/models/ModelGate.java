@@ -97,7 +97,8 @@ public record ModelGate(PartnerHome home, EventLog log) {
       throws InterruptedException {
     Optional<Diagnostic> accident = new SuspectModels(home).doubt(log, view.run(), round, norms);
     return new Verdict(
-        new Provenance(home, log).doubt(view.run()),
+        // Anybody may train in an open run, so its weights have no origin to verify.
+        view.run().isPrivate() ? new Provenance(home, log).doubt(view.run()) : Optional.empty(),
         interruption(view, round)
             .map(why -> accident.map(also -> why.withRemedy(also.text())).orElse(why))
             .or(() -> accident));

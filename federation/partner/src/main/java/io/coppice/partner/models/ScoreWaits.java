@@ -22,7 +22,8 @@ final class ScoreWaits {
    *
    * @param run identifies the run
    * @param figures how many of the run's scores and masks the partner had
-   * @param round the round that it chose; empty if the run could not be verified
+   * @param round the round that it chose; empty if that was not verified, or its scores ruled it
+   *     out
    */
   record Provisional(String run, long figures, Optional<Integer> round) {}
 
