@@ -365,7 +365,7 @@ def test_the_mean_loss_of_a_loop_is_seen_although_it_returns_none() -> None:
 
     def silent(model: torch.nn.Module, data: Any) -> None:
         optimiser = torch.optim.SGD(model.parameters(), 0.1)
-        for offset in (1, 3):
+        for offset, _ in zip((1, 3), data, strict=False):
             total = sum(value.sum() for value in model.parameters())
             (total - total.detach() + offset).backward()
             optimiser.step()
