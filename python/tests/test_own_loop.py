@@ -182,18 +182,27 @@ def test_noise_that_is_removed_before_the_step_is_no_checkpoint() -> None:
     assert federate(private(train)).any()
 
 
-def test_a_schedule_may_have_rate_0_only_at_its_start_and_in_the_last_round() -> None:
+def test_a_schedule_may_stay_at_rate_0_only_in_its_warm_up() -> None:
     def scheduled(*rates: float) -> LoopTrainer:
         def train(model: torch.nn.Module, data: Any, round: int) -> None:
             cross_entropy(model(data[:][0]), data[:][1]).backward()  # also moves the running statistics
             torch.optim.SGD(model.parameters(), rates[round]).step()
 
-        (trainer := private(train)).prepare({"rounds": len(rates)})
-        return trainer
+        return private(train)
 
-    federate(scheduled(0, 0, 0, 0.1, 0), rounds=5)
-    with pytest.raises(coppice.Refused, match="has not changed the weights in round 1, so no update was sent"):
-        federate(scheduled(0.1, 0, 0))
+    federate(scheduled(0, 0, 0, 0.1, 0, 0.1, 0), rounds=7)
+    with pytest.raises(coppice.Refused, match="has not changed the weights in round 2, so no update was sent"):
+        federate(scheduled(0.1, 0, 0), rounds=3)
+
+
+def test_an_optimiser_on_copies_of_the_weights_may_have_rounds_without_a_change() -> None:
+    def on_a_copy(model: torch.nn.Module, data: Any, round: int) -> None:
+        master = copy.deepcopy(model)
+        (cross_entropy(master(data[:][0]), data[:][1]) * (round == 0)).backward()
+        torch.optim.SGD(master.parameters(), 0.1).step()
+        model.load_state_dict(master.state_dict())
+
+    federate(private(on_a_copy), rounds=3)
 
 
 def test_a_loop_that_cannot_train_the_model_is_refused() -> None:

@@ -40,11 +40,11 @@ class LoopTrainer(TorchTrainer):
         self.cohorts: list[Cohort] = []  # all runs share them, because a function may keep its loader
         self.last_read: list[int] = []
         self.earlier: History = {}
-        self.has_trained = False
+        self.has_trained = self.had_rate_zero = False
 
     def fork(self) -> "LoopTrainer":
         forked = super().fork()
-        forked.earlier, forked.has_trained = {}, False
+        forked.earlier, forked.has_trained, forked.had_rate_zero = {}, False, False
         return forked
 
     def hide_rare_values(self, cohort: Sequence[int]) -> Sequence[int]:
@@ -84,11 +84,11 @@ class LoopTrainer(TorchTrainer):
     def check_idle(self, work: Work, continuity: Continuity) -> None:
         """If the others send zeros, a sum shows one partner's update. So this refuses a loop that cannot train.
 
-        Zero gradients, skipped steps and early stopping only warn. A schedule may begin or end at rate 0.
+        Zero gradients, skipped steps and early stopping only warn. A schedule may begin at rate 0, or pass through it.
         """
-        trains = continuity.rates or (continuity.has_gradient and not continuity.has_stepped)
-        is_last = work.round + 1 == self.definition.get("rounds")
-        has_ended = self.has_trained and continuity.has_rate_zero and not is_last
+        # An optimiser may work on copies of the weights, which shows only in their changes in earlier rounds.
+        trains = continuity.rates or (self.has_trained if continuity.has_stepped else continuity.has_gradient)
+        has_ended = self.has_trained and self.had_rate_zero and continuity.has_rate_zero
         if work.round > 0 and (has_ended or not trains):
             raise Refused(
                 f"Your train function has not changed the weights in round {work.round}, so no update was sent. It must"
@@ -118,7 +118,8 @@ class LoopTrainer(TorchTrainer):
         elif np.nan_to_num(delta[~work.mask]).any() or (work.needs_gradients and not masking.gradients):
             self.warn("Your train function trains a copy of the model, or sets weights by hand. Pruning cannot follow"
                       " that, and will cost more accuracy. Train the model that the function gets.")
-        self.has_trained |= bool(change.any()) and not continuity.has_rate_zero
+        self.had_rate_zero = continuity.has_rate_zero
+        self.has_trained |= bool(change.any()) and not self.had_rate_zero
         gradients = NO_VALUES
         if work.needs_gradients:
             # Only proportions may count, or one partner's loss scaling or many steps would outvote all others.
