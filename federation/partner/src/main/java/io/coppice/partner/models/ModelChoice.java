@@ -85,6 +85,9 @@ record ModelChoice(
                         ? "is from an interrupted training"
                         : "may be ruined")
             .or(() -> old.flatMap(card -> objection(card, common, canCompare)));
+    if (objection.isEmpty() && store.isSettled(series, common.model().run())) {
+      objection = Optional.of("is from a run that ended before you chose a model by hand");
+    }
     if (objection.isEmpty() && (!canCompare || !isUnseen)) {
       objection =
           old.filter(card -> isWorseBranch(common, card))

@@ -47,6 +47,7 @@ public record ModelStore(PartnerHome home) {
   static final String ADAPTED = ".adapted";
   private static final String PERSONAL = "personal";
   private static final String WAITING = "waiting/";
+  private static final String SETTLED = "settled/";
   private static final String SHARED = "share-path";
 
   private static final Set<PosixFilePermission> READABLE =
@@ -246,20 +247,31 @@ public record ModelStore(PartnerHome home) {
     return name;
   }
 
-  /** Makes the predecessor of a series' base the base again, if that base is from this run. */
+  /** Whether a run had a stored model already when the owner last chose one of this series. */
+  boolean isSettled(String series, String run) {
+    return home.lines(SETTLED + series).contains(run);
+  }
+
+  /**
+   * Makes the predecessor of a series' base the base again, if that base is from this run, and the
+   * owner has not chosen it.
+   */
   void retract(String series, String run) {
     baseOf(series)
-        .filter(newestOf(run)::equals)
+        .filter(base -> base.equals(newestOf(run)) && !isSettled(series, run))
         .flatMap(base -> before(base).findFirst())
         .ifPresent(this::setBase);
   }
 
   /** Whether a series has a stored model that was found suspect. */
   boolean hasSuspect(String series) {
+    return modelsOf(series).anyMatch(name -> ModelCard.read(file(name)).suspicion().isPresent());
+  }
+
+  private Stream<String> modelsOf(String series) {
     return entries("models")
         .map(directory -> directory.getFileName().toString())
-        .filter(name -> origin(name).indexOf(series) == 0 && Files.exists(file(name)))
-        .anyMatch(name -> ModelCard.read(file(name)).suspicion().isPresent());
+        .filter(name -> origin(name).indexOf(series) == 0 && Files.exists(file(name)));
   }
 
   /**
@@ -435,7 +447,7 @@ public record ModelStore(PartnerHome home) {
   /**
    * Makes a model the current one at the owner's request, and its common model the base of its
    * series. The model then counts as verified and no longer as suspect, so its retrainings may
-   * replace it.
+   * replace it. Late test scores of the runs so far do not change that choice.
    *
    * <p>Naming the model that is already the base also confirms that data which {@link ExportCheck}
    * has flagged as damaged are correct.
@@ -455,6 +467,8 @@ public record ModelStore(PartnerHome home) {
     boolean acceptsRows = isBase && new ExportCheck(home, series).accept();
     if (!isBase) {
       stopWaiting(series);
+      home.subdirectory(SETTLED);
+      home.write(SETTLED + series, "The models that you chose among by hand.", modelsOf(series));
     }
     if (card.suspicion().isPresent()) {
       new SuspectModels(home).accept(definition.orElseThrow(), card.model().round());

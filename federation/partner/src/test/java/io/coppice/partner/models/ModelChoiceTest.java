@@ -200,6 +200,23 @@ class ModelChoiceTest {
   }
 
   @Test
+  void aSecondChoiceFromARunDoesNotUndoTheOwners() throws IOException {
+    offer(model("s1", 110));
+    offer(model("s2", 105));
+    store().use("s1");
+
+    assertThat(offer(model("s2", 100))).isEqualTo("s1");
+    assertThat(told.getLast()).contains("you chose a model by hand", "model use s2.2");
+    store().use("s2.2");
+    store().retract("s", "s2");
+    assertThat(store().baseOf("s")).contains("s2.2");
+
+    assertThat(offer(model("s3", 100))).isEqualTo("s3");
+    store().retract("s", "s3");
+    assertThat(store().baseOf("s")).contains("s2.2");
+  }
+
+  @Test
   void onlyTheOwnerChangesTheSeries() throws IOException {
     offer(model("s1", 110));
     assertThat(offer(model("t1", 100))).isEqualTo("s1");
