@@ -67,7 +67,11 @@ abstract class CoalitionStory {
   }
 
   Machine hospital(String name, Map<String, String> environment) throws IOException {
-    hospitals.add(new Machine(directory.resolve(name), OF_PARTNERS, environment));
+    return hospital(name, OF_PARTNERS, environment);
+  }
+
+  Machine hospital(String name, Path coppice, Map<String, String> environment) throws IOException {
+    hospitals.add(new Machine(directory.resolve(name), coppice, environment));
     return hospitals.getLast();
   }
 

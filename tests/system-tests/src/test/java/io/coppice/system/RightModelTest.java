@@ -37,7 +37,8 @@ class RightModelTest extends CoalitionStory {
     startHost();
     operator.run("invite", "ahead", "impatient", "patient");
     String wrongClock = SkewedClock.argument(directory, Duration.ofDays(3));
-    Machine ahead = hospital("ahead", Map.of("COPPICE_JAVA_OPTS", wrongClock));
+    // The Java in the partners' archive cannot load the agent that skews the clock.
+    Machine ahead = hospital("ahead", COPPICE, Map.of("COPPICE_JAVA_OPTS", wrongClock));
     Machine impatient = hospital("impatient", Map.of());
     for (Machine site : List.of(ahead, impatient, hospital("patient", Map.of()))) {
       write(site.file("patients.csv"), FirstModelTest.HEAD, FirstModelTest.patients(joins.size()));
@@ -66,6 +67,7 @@ class RightModelTest extends CoalitionStory {
           () -> homeOf(site).lines(WAITS).toString().contains("late "),
           joins.get(site)::output);
     }
+    SkewedClock.correct(ahead.file(""));
     joins.get(impatient).kill();
     Path waits = homeOf(impatient).file(WAITS);
     Files.writeString(

@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
 import java.util.jar.Attributes;
 import java.util.jar.JarEntry;
 import java.util.jar.JarOutputStream;
@@ -40,7 +41,9 @@ public final class SkewedClock {
           "java/time/Instant.now()Ljava/time/Instant;", "now",
           "java/time/Clock.systemUTC()Ljava/time/Clock;", "clock");
 
-  private static Duration skew = Duration.ZERO;
+  private static final String CORRECTION = "clock-is-corrected";
+
+  private static volatile Duration skew = Duration.ZERO;
 
   private SkewedClock() {}
 
@@ -68,6 +71,18 @@ public final class SkewedClock {
     return "-javaagent:" + jar + "=" + skew;
   }
 
+  /** Makes the clock of a machine's processes jump to the right time. */
+  static void correct(Path workingDirectory) throws IOException {
+    Files.createFile(workingDirectory.resolve(CORRECTION));
+  }
+
+  private static void awaitCorrection() {
+    while (Files.notExists(Path.of(CORRECTION))) {
+      LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
+    }
+    skew = Duration.ZERO;
+  }
+
   /**
    * Called by the JVM before the main method.
    *
@@ -75,6 +90,7 @@ public final class SkewedClock {
    */
   public static void premain(String argument, Instrumentation instrumentation) {
     skew = Duration.parse(argument);
+    Thread.ofPlatform().daemon().start(SkewedClock::awaitCorrection);
     instrumentation.addTransformer(
         new ClassFileTransformer() {
           @Override

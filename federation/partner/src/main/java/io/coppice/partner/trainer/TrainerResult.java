@@ -29,7 +29,6 @@ import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.TrainingRun;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -95,7 +94,9 @@ public final class TrainerResult {
   private boolean hasNamedEarlierRun;
   private Optional<Activity> lookedAt = Optional.empty();
   private long newsSeen = -1;
-  private Instant lastLook = Instant.EPOCH;
+
+  /** In monotonic nanoseconds, because a date that is set back would delay the next look. */
+  private long lastLook = System.nanoTime();
 
   /** Whether a run has ended, but its final event or pruning mask is not yet in the log. */
   private boolean awaitsRecords;
@@ -165,13 +166,14 @@ public final class TrainerResult {
             || awaitsRecords
             || wanted.filter(id -> !training.contains(id)).isPresent();
     long news = RelayTransport.of(log.cluster()).news();
-    boolean isDue = watchesLog && news != newsSeen && lastLook.plus(PAUSE).isBefore(Instant.now());
+    boolean isDue =
+        watchesLog && news != newsSeen && System.nanoTime() - lastLook > PAUSE.toNanos();
     if (lookedAt.equals(Optional.of(now)) && !isDue) {
       return false;
     }
     lookedAt = Optional.of(now);
     newsSeen = news;
-    lastLook = Instant.now();
+    lastLook = System.nanoTime();
     return true;
   }
 
