@@ -68,7 +68,7 @@ def test_a_last_model_that_scores_far_worse_than_the_first_is_held_back() -> Non
 
 
 def test_with_noise_a_far_worse_score_only_warns(capfd: pytest.CaptureFixture[str]) -> None:
-    model = network()
+    model = torch.nn.Linear(4, 3)  # noise rules out batch normalisation
     first = next(model.parameters()).clone()
     coppice.simulate(
         model=model, data=samples(180), loss=cross_entropy, rounds=2, settings={"privacy.epsilon": 8},
