@@ -12,6 +12,5 @@ pruning:
   policy: prunefl
   reconfigure-every: 5
   max-density: 0.3
-  initial: false
 evaluation: {every: 5}
 checkpoint-every: 5

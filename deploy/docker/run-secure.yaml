@@ -21,7 +21,6 @@ training:
 pruning:
   policy: prunefl
   reconfigure-every: 10
-  initial: false
 
 evaluation:
   every: 5

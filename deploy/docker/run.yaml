@@ -22,7 +22,6 @@ training:
 pruning:
   policy: prunefl
   reconfigure-every: 10
-  initial: false          # the density starts at 1, so you can watch it fall
 
 evaluation:
   every: 5

@@ -224,7 +224,6 @@ def submission_digest(s):
         real(s["trainLoss"]), real(s["trainSeconds"]), integer(s["payloadBytes"]), integer(len(s["shards"]))]
     for shard in s["shards"]:
         content += [text(shard["kind"]), integer(shard["shard"]), integer(shard["valueCount"]), octets(shard["sha256"])]
-    content.append(integer(-1))  # no proposedMask in a private run
     if s["blinding"]:
         content += [integer(-1), text("blinding"), octets(s["blinding"]["start"])]
         content += [integer(len(s["blinding"]["encapsulations"]))] + [octets(e) for e in s["blinding"]["encapsulations"]]

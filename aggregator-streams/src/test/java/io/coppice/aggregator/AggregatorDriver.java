@@ -16,7 +16,6 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.InMemoryRegistry;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
@@ -174,14 +173,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
 
   public AgentJoined joined(String runId, String agent) {
     return new AgentJoined(
-        runId,
-        agent,
-        Instant.EPOCH,
-        100,
-        50L,
-        null,
-        Signatures.encode(keys(agent).getPublic()),
-        null);
+        runId, agent, Instant.EPOCH, 100, 50L, Signatures.encode(keys(agent).getPublic()), null);
   }
 
   public void publish(MaskPublished mask) {
@@ -371,10 +363,6 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
     return TrainingPlan.withUpdateRules(run.build());
   }
 
-  public static InitialPruning initialPruning() {
-    return new InitialPruning(30, 5, 1, 1, 0.0, 0.1, 5, 2 * DEADLINE);
-  }
-
   /** The values of an agent. The seed is 1 for a and 2 for b. */
   public static float[] values(String agent) {
     return values(agent.charAt(0) - 'a' + 1, PARAMETERS);
@@ -407,7 +395,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
 
   /** The full mask that a run starts from. */
   static MaskPublished firstMask(TrainingRun run) {
-    return mask(run.getRunId(), 0, run.getInitialPruning() == null ? 0 : -1, 8);
+    return mask(run.getRunId(), 0, 0, 8);
   }
 
   /** A mask that keeps the first weights of the layer. */

@@ -3,7 +3,6 @@ package io.coppice.aggregator;
 import static io.coppice.aggregator.AggregatorDriver.DEADLINE;
 import static io.coppice.aggregator.AggregatorDriver.PARAMETERS;
 import static io.coppice.aggregator.AggregatorDriver.RUN;
-import static io.coppice.aggregator.AggregatorDriver.layer;
 import static io.coppice.aggregator.AggregatorDriver.mask;
 import static io.coppice.aggregator.AggregatorDriver.values;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,7 +16,6 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
-import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.InMemoryRegistry;
@@ -694,131 +692,15 @@ class AggregatorTopologyTest {
         .containsExactly(RejectReason.DUPLICATE, RejectReason.WRONG_MASK, RejectReason.WRONG_MASK);
   }
 
-  // Initial pruning
-
   @Test
-  void roundZeroWaitsForInitialPruning() {
-    startWithInitialPruning();
-    assertThat(driver.events(RoundOpened.class))
-        .singleElement()
-        .satisfies(
-            o -> {
-              assertThat(o.getRound()).isEqualTo(-1);
-              assertThat(o.getParticipants()).containsExactly("a");
-            });
-    assertRejected(
-        driver.update(RUN, "b", -1, 30, values(1, PARAMETERS)).proposing(layer(3)),
-        RejectReason.NOT_A_PARTICIPANT);
-    assertRejected(driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)), RejectReason.MALFORMED);
-    assertRejected(
-        driver.update(RUN, "a", -1, 31, values(1, PARAMETERS)).proposing(layer(3)),
-        RejectReason.BAD_WEIGHT);
-    var miscounted = layer(3);
-    miscounted.setKept(4);
-    assertRejected(
-        driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)).proposing(miscounted),
-        RejectReason.MALFORMED);
+  void rejectsRecordsForARoundBeforeTheFirst() {
+    start();
+    driver.publish(mask(RUN, 0, -1, 8));
+    assertThat(driver.refusals()).containsExactly(RejectReason.WRONG_MASK);
 
-    driver.submit(driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)).proposing(layer(3)));
-    assertThat(driver.ledger())
-        .singleElement()
-        .satisfies(e -> assertThat(((RoundClosed) e.getEvent()).getRound()).isEqualTo(-1));
-    assertMean(1);
-
-    driver.publish(mask(RUN, 1, 0, 3));
-    assertThat(driver.events(RoundOpened.class))
-        .singleElement()
-        .satisfies(
-            o -> {
-              assertThat(o.getRound()).isZero();
-              assertThat(o.getMaskVersion()).isEqualTo(1);
-              assertThat(o.getParticipants()).containsExactly("a", "b", "c");
-            });
-  }
-
-  @Test
-  void initialPruningAsksOneAgentAfterAnother() {
-    startWithInitialPruning();
     driver.ledger();
-    TestUpdate fromA = driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)).proposing(layer(3));
-    for (String next : List.of("b", "c", "a")) {
-      driver.pass(2 * DEADLINE + 1000);
-      assertThat(driver.events(RoundOpened.class))
-          .singleElement()
-          .satisfies(o -> assertThat(o.getParticipants()).containsExactly(next));
-      if (next.equals("b")) {
-        assertRejected(fromA, RejectReason.NOT_A_PARTICIPANT);
-      }
-    }
-    // Agent a repeats its update. Its shards are already there, and are checked again.
-    driver.submit(fromA);
-    assertThat(driver.events(RoundClosed.class).getFirst().getContributors())
-        .extracting(Contributor::getAgentId)
-        .containsExactly("a");
-    assertMean(1);
-  }
-
-  @Test
-  void initialPruningPassesFromSlowAgentsToOneThatMayBeFaster() {
-    startWithInitialPruning();
-    driver.ledger();
-    assertThat(askedAfterJoining("a", null)).as("after a restart").isEmpty();
-    assertThat(askedAfterJoining("a", 0.001)).as("it is fast enough").isEmpty();
-    assertThat(askedAfterJoining("b", 3e3)).as("another one is slow").isEmpty();
-    assertThat(askedAfterJoining("a", 5e3)).containsExactly("c");
-    assertThat(askedAfterJoining("c", 4e3)).as("the fastest").containsExactly("b");
-    assertThat(askedAfterJoining("b", 3e3)).as("nobody is faster").isEmpty();
-    driver.pass(2 * DEADLINE + 1000);
-    assertThat(asked()).as("after the deadline").containsExactly("c");
-    driver.submit(driver.update(RUN, "c", -1, 30, values(1, PARAMETERS)).proposing(layer(3)));
-    assertMean(1);
-  }
-
-  @Test
-  void warmStartOfFedAvgMustNotPrune() {
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.setInitialPruning(AggregatorDriver.initialPruning());
-    driver.start(run, "a", "b", "c");
-    driver.ledger();
-    assertRejected(
-        driver.update(RUN, "a", -1, 30, values(1, PARAMETERS)).proposing(layer(3)),
-        RejectReason.MALFORMED);
-  }
-
-  @Test
-  void initialPruningTriesOnlyFourSlowAgents() {
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.setInitialPruning(AggregatorDriver.initialPruning());
-    driver.start(run, "a", "b", "c", "d", "e", "f");
-    driver.ledger();
-    assertThat(askedAfterJoining("a", 5e3)).containsExactly("b");
-    assertThat(askedAfterJoining("b", 4e3)).containsExactly("c");
-    assertThat(askedAfterJoining("c", 6e3)).containsExactly("d");
-    assertThat(askedAfterJoining("d", 5e3)).containsExactly("b");
-  }
-
-  @Test
-  void initialPruningSkipsAnAgentThatHasMeasuredItselfTooSlow() {
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.setInitialPruning(AggregatorDriver.initialPruning());
-    driver.start(run, "c");
-    askedAfterJoining("a", 1e3);
-    assertThat(askedAfterJoining("b", 0.001)).containsExactly("b");
-  }
-
-  private List<String> askedAfterJoining(String agent, Double secondsPerWeight) {
-    var joined = driver.joined(RUN, agent);
-    if (secondsPerWeight != null) {
-      joined.setCostProfile(new CostProfile(0.0, List.of(secondsPerWeight), 1e6));
-    }
-    driver.join(joined);
-    return asked();
-  }
-
-  private List<String> asked() {
-    return driver.events(RoundOpened.class).stream()
-        .flatMap(o -> o.getParticipants().stream())
-        .toList();
+    driver.submit(driver.update(RUN, "a", -1, 20, values(1, PARAMETERS)));
+    assertThat(driver.rejections()).containsExactly(RejectReason.LATE);
   }
 
   // Others
@@ -925,13 +807,6 @@ class AggregatorTopologyTest {
 
   private void start() {
     driver.start(AggregatorDriver.run(RUN));
-  }
-
-  private void startWithInitialPruning() {
-    TrainingRun run = AggregatorDriver.run(RUN);
-    run.getPruning().setPolicy("prunefl");
-    run.setInitialPruning(AggregatorDriver.initialPruning());
-    driver.start(run);
   }
 
   private void submitAll(int round) {

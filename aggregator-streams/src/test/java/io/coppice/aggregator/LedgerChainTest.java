@@ -110,26 +110,21 @@ class LedgerChainTest {
     TrainingRun run = AggregatorDriver.run(RUN);
     run.getPruning().setPolicy("any");
     run.getPruning().setDecisions(new DecisionSchedule(0, 2, 2, DecisionUpload.IMPORTANCE));
-    run.setInitialPruning(AggregatorDriver.initialPruning());
     start(run);
-    // Agent a stays silent, so b prunes: round -1 opens twice and closes once.
-    driver.pass(2 * DEADLINE + 1000);
-    driver.submit(driver.update(RUN, "b", -1, 30, values(1)).proposing(AggregatorDriver.layer(6)));
-    publish(mask(RUN, 1, 0, 6));
     for (String agent : List.of("a", "b", "c")) {
-      driver.submit(driver.update(RUN, agent, 0, 1, 20, AggregatorDriver.values(2, 8), values(3)));
+      driver.submit(driver.update(RUN, agent, 0, 0, 20, AggregatorDriver.values(2, 10), values(3)));
     }
-    publish(mask(RUN, 2, 1, 5));
+    publish(mask(RUN, 1, 1, 5));
     for (String agent : List.of("a", "b", "c")) {
-      driver.submit(driver.update(RUN, agent, 1, 2, 20, AggregatorDriver.values(2, 7), NONE));
+      driver.submit(driver.update(RUN, agent, 1, 1, 20, AggregatorDriver.values(2, 7), NONE));
     }
     for (String agent : List.of("a", "b", "c")) {
-      driver.submit(driver.update(RUN, agent, 2, 2, 20, AggregatorDriver.values(2, 7), values(3)));
+      driver.submit(driver.update(RUN, agent, 2, 1, 20, AggregatorDriver.values(2, 7), values(3)));
     }
     read();
     assertThat(closed())
         .extracting(RoundClosed::getRound, RoundClosed::getMaskVersion)
-        .containsExactly(tuple(-1, 0), tuple(0, 1), tuple(1, 2), tuple(2, 2));
+        .containsExactly(tuple(0, 0), tuple(1, 1), tuple(2, 1));
     assertChain();
     assertThat(closed().getFirst().getAggregatesDigest().remaining()).isZero();
   }

@@ -3,7 +3,6 @@ package io.coppice.aggregator;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Shards;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.ShardDigest;
 import io.coppice.schemas.ShardKind;
 import io.coppice.schemas.Signatures;
@@ -87,17 +86,11 @@ public final class TestUpdate {
             4L * (delta.length + importance.length),
             new ArrayList<>(digests),
             null,
-            null,
             ByteBuffer.allocate(0),
             null,
             null,
             ByteBuffer.allocate(0));
     seal();
-  }
-
-  public TestUpdate proposing(LayerMask... mask) {
-    submission.setProposedMask(List.of(mask));
-    return seal();
   }
 
   /** Another try with the same content. Only the training time differs. */

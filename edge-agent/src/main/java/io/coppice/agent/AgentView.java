@@ -53,7 +53,7 @@ final class AgentView {
             .setClosed(NONE)
             .setMask(NONE)
             .setDeltas(NONE)
-            .setFirstRound(run.firstRound())
+            .setFirstRound(0)
             .setFirstModel(NONE)
             .build();
   }
@@ -68,7 +68,7 @@ final class AgentView {
       case LedgerEvent.KeeperJoined(var joined) ->
           keepers.put(joined.getKeeper(), joined.getKeys());
       case LedgerEvent.Opened(var opened) -> {
-        if (open == null || RunDefinition.isInitialPruning(opened.getRound())) {
+        if (open == null) {
           submissionsSince = opened.getOpenedAt();
         }
         open = opened;
@@ -134,7 +134,7 @@ final class AgentView {
 
   /**
    * When the open round began to count submissions. A round below its quorum opens again and keeps
-   * them, but initial pruning starts over.
+   * them.
    */
   Instant submissionsSince() {
     return submissionsSince;

@@ -1,7 +1,6 @@
 package io.coppice.agent;
 
 import io.coppice.learning.training.CostProfiler;
-import io.coppice.pruning.CostModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CostProfile;
 import java.util.Arrays;
@@ -39,15 +38,6 @@ final class DeviceCosts {
             .build();
   }
 
-  /** Takes the time of one round as the profile. Returns false if there is a profile already. */
-  boolean estimate(double roundSeconds) {
-    if (profile != null) {
-      return false;
-    }
-    profile = fixedProfile(roundSeconds);
-    return true;
-  }
-
   /** Starts a round. Call it before training, because it may probe the idle link. */
   void begin(int round) throws InterruptedException {
     timer.begin(round);
@@ -60,11 +50,6 @@ final class DeviceCosts {
 
   void gaveUp() {
     timer.gaveUp();
-  }
-
-  /** The costs by which this agent prunes in the current round. */
-  CostModel model() {
-    return speed == null ? run.cost() : run.cost(stated(0));
   }
 
   /**

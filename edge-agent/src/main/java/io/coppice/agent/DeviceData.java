@@ -102,7 +102,6 @@ final class DeviceData {
                         .limit(heldOut)
                         .flatMap(group -> Arrays.stream(groups[group]))
                         .collect(BitSet::new, BitSet::set, BitSet::or));
-    return new AgentData(
-        own.where(i -> !chosen.get(i)), Optional.of(own.where(chosen::get)), Optional.empty());
+    return new AgentData(own.where(i -> !chosen.get(i)), Optional.of(own.where(chosen::get)));
   }
 }

@@ -16,7 +16,6 @@ import io.coppice.protocol.log.SharedLedger;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.privacy.StartModel;
-import io.coppice.pruning.CostModel;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
 import io.coppice.run.RoundingCheck;
@@ -44,7 +43,6 @@ import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
-import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -304,11 +302,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
   private void join() {
     int samples = run.isPrivate() ? 1 : data.sampleCount();
     uplink.join(
-        identity.publicKey(),
-        join ->
-            join.setSampleCount(samples)
-                .setMaxWeight(work.maxWeight())
-                .setCostProfile(costs.profile()));
+        identity.publicKey(), join -> join.setSampleCount(samples).setMaxWeight(work.maxWeight()));
     LOG.info(
         "agent {} joined run {} with {} samples", identity.agentId(), run.id(), data.sampleCount());
   }
@@ -520,11 +514,6 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
 
     @Override
-    public double deadline() {
-      return limit.deadline();
-    }
-
-    @Override
     public boolean allows(double seconds) {
       return limit.allows(seconds);
     }
@@ -540,34 +529,16 @@ public final class EdgeAgent extends RestartingWorker.Work {
     }
 
     @Override
-    public CostModel cost() {
-      return costs.model();
-    }
-
-    @Override
     public void tooSlow(String what) {
       String sentence =
           run.hasNoiselessQuorum()
               ? "This device has missed round %d of run %s, because %s. If it was not offline, ask the operator for a longer privacy.patience."
                   .formatted(round, run.id(), what)
               : "This device is too slow for %s of run %s, whose deadline is %s: %s."
-                  .formatted(Figures.round(round), run.id(), Figures.duration(deadline()), what);
+                  .formatted(
+                      Figures.round(round), run.id(), Figures.duration(limit.deadline()), what);
       slowness = slowness == null ? sentence : slowness;
       LOG.warn(sentence);
-    }
-
-    @Override
-    public boolean publishSpeed(double roundSeconds) {
-      if (!costs.estimate(roundSeconds)) {
-        return false;
-      }
-      join();
-      return true;
-    }
-
-    @Override
-    public void report(SpecificRecord metric) {
-      uplink.report(metric);
     }
   }
 

@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.RoundOpened;
 import java.util.function.LongSupplier;
 
@@ -15,6 +14,9 @@ final class TimeLimit {
    * probably have, too, and the round waits for its quorum.
    */
   private static final double MIN_SHARE = 0.25;
+
+  /** An agent plans to finish within this share of the deadline. The rest is a safety margin. */
+  private static final double WORKING_SHARE = 0.75;
 
   private final LongSupplier nanos;
   private double deadline;
@@ -52,7 +54,6 @@ final class TimeLimit {
 
   /** Whether an agent that has computed for so many seconds may continue. */
   boolean allows(double seconds) {
-    return seconds < MIN_SHARE * deadline
-        || elapsed() + upload < RunDefinition.WORKING_SHARE * deadline;
+    return seconds < MIN_SHARE * deadline || elapsed() + upload < WORKING_SHARE * deadline;
   }
 }

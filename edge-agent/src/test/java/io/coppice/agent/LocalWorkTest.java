@@ -6,7 +6,6 @@ import io.coppice.common.model.Mask;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
-import io.coppice.pruning.CostModel;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientWork;
 import io.coppice.run.RunModel;
@@ -16,7 +15,6 @@ import io.coppice.schemas.Signatures;
 import java.security.KeyPair;
 import java.util.ArrayList;
 import java.util.List;
-import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -45,10 +43,6 @@ class LocalWorkTest {
   }
 
   private final class NoTimeLeft implements ClientWork.Turn {
-    @Override
-    public double deadline() {
-      return 0;
-    }
 
     @Override
     public boolean allows(double seconds) {
@@ -61,23 +55,8 @@ class LocalWorkTest {
     }
 
     @Override
-    public CostModel cost() {
-      return run.cost();
-    }
-
-    @Override
     public void tooSlow(String what) {
       complaints.add(what);
-    }
-
-    @Override
-    public boolean publishSpeed(double roundSeconds) {
-      throw new AssertionError("A usual round publishes no speed.");
-    }
-
-    @Override
-    public void report(SpecificRecord metric) {
-      throw new AssertionError("A usual round reports nothing.");
     }
   }
 

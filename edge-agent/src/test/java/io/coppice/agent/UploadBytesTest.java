@@ -103,8 +103,7 @@ class UploadBytesTest {
             0.5,
             0.25,
             new Values.Mean(new float[mask.activeParameters()]),
-            reconfiguration ? Optional.of(new float[run.layout().size()]) : Optional.empty(),
-            Optional.empty());
+            reconfiguration ? Optional.of(new float[run.layout().size()]) : Optional.empty());
     UpdateRecords records =
         new UpdateEncoder(
                 run,

@@ -103,7 +103,6 @@ class RecordSerdeTest {
                 0L,
                 List.of(),
                 null,
-                null,
                 ByteBuffer.allocate(0),
                 null,
                 null,

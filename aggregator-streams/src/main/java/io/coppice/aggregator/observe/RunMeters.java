@@ -1,6 +1,5 @@
 package io.coppice.aggregator.observe;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunProgress;
@@ -77,12 +76,12 @@ final class RunMeters implements AutoCloseable {
     show(progress);
     if (progress.getPhase() == Phase.ROUND_OPEN && progress.getDeadlineAt() != null) {
       openedRound = progress.getRound();
-      openedAt = progress.getDeadlineAt() - deadlineMillis(progress.getRound());
+      openedAt = progress.getDeadlineAt() - deadlineMillis();
     }
   }
 
-  private long deadlineMillis(int ofRound) {
-    return definition.map(run -> RunDefinition.deadlineMillis(run, ofRound)).orElse(0L);
+  private long deadlineMillis() {
+    return definition.map(run -> run.getParticipation().getDeadlineMillis()).orElse(0L);
   }
 
   void progressed(RunProgress progress, long now) {
@@ -106,7 +105,7 @@ final class RunMeters implements AutoCloseable {
     meters.set("coppice.run.agents", "Agents that have joined", progress.getJoined());
     meters.set(
         "coppice.round.number",
-        "The open round, or the last closed one; -1 is initial pruning",
+        "The open round, or the last closed one; -1 before round 0 opens",
         progress.getRound());
     meters.set("coppice.round.mask.version", "Mask of that round", progress.getMaskVersion());
     meters.set(
@@ -131,10 +130,7 @@ final class RunMeters implements AutoCloseable {
     }
   }
 
-  /**
-   * Notes when a round first opens, and counts each reopening. Initial pruning reopens for each
-   * agent that it asks; other rounds reopen when they are below quorum.
-   */
+  /** Notes when a round first opens, and counts each reopening of a round below quorum. */
   private void opened(RoundOpened opened, long at) {
     if (opened.getRound() == openedRound) {
       reopened.increment();

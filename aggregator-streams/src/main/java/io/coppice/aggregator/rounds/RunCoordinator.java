@@ -19,7 +19,6 @@ import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.ledger.Participant;
 import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.protocol.ledger.Phase;
-import io.coppice.protocol.ledger.PrunerChoice;
 import io.coppice.protocol.ledger.RunProgress;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.ShortLedger;
@@ -34,13 +33,11 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
-import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RejectReason;
-import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunCommand;
 import io.coppice.schemas.RunCommands;
@@ -139,8 +136,6 @@ final class RunCoordinator {
   /** Digests of the last closed round's aggregates, by partition. */
   private final Table<AggregateDigests> digests;
 
-  private final PrunerChoice pruners;
-
   RunCoordinator(RunDefinition run, RunStore store, Ledger ledger, Sizing sizing) {
     this.run = run;
     this.store = store;
@@ -161,7 +156,6 @@ final class RunCoordinator {
     this.submissions = store.table("submission/" + id, UpdateSubmitted.class);
     this.checks = store.table("check/" + id, UpdateChecked.class);
     this.digests = store.table("digests/" + id, AggregateDigests.class);
-    this.pruners = new PrunerChoice(run, store.table("speed/" + id, CostProfile.class));
   }
 
   RunState state() {
@@ -253,36 +247,7 @@ final class RunCoordinator {
   }
 
   private void open(long at) {
-    Optional<RoundOpened> opening = state.opening(Instant.ofEpochMilli(at));
-    if (isBeforeRounds()) {
-      opening.ifPresent(opened -> opened.setParticipants(List.of(nextPruner())));
-    }
-    opening.ifPresent(opened -> append(opened, at));
-  }
-
-  /** Whether the run still waits for a proposed mask. */
-  private boolean isBeforeRounds() {
-    return RunDefinition.isInitialPruning(state.lastClosedRound() + 1);
-  }
-
-  private String nextPruner() {
-    return pruners.choose(state.pruningTurns());
-  }
-
-  /**
-   * Notes a joining agent's speed. If it was asked for initial pruning but is too slow, asks
-   * another agent that may be faster.
-   */
-  private void takeSpeed(AgentJoined joined, long at) {
-    String id = joined.getAgentId();
-    pruners.joined(id, joined.getCostProfile());
-    Participant asked = state.participants().get(id);
-    if (asked != null
-        && asked.getStatus() == Status.ASKED
-        && pruners.isTooSlow(id)
-        && !nextPruner().equals(id)) {
-      open(at);
-    }
+    state.opening(Instant.ofEpochMilli(at)).ifPresent(opened -> append(opened, at));
   }
 
   private void closeOrAskMore(long at) {
@@ -302,11 +267,6 @@ final class RunCoordinator {
         close(reason, contributors(), at);
       }
     } else if (progress.getDue() && !enough && !state.isStopped()) {
-      if (RunDefinition.isInitialPruning(state.round())) {
-        rejectIncomplete(at);
-        forgetAttempts();
-        pruners.missedDeadline(progress.getAsked());
-      }
       open(at);
     }
   }
@@ -520,9 +480,6 @@ final class RunCoordinator {
             joined.getMaxWeight(),
             Instant.ofEpochMilli(joinedAt)),
         at);
-    if (isBeforeRounds()) {
-      takeSpeed(joined, at);
-    }
   }
 
   void takeMask(MaskPublished next) throws UnusableRecordException {
@@ -578,7 +535,6 @@ final class RunCoordinator {
     boolean mayWait =
         run.isLarge()
             && state.phase() == Phase.ROUND_OPEN
-            && !isBeforeRounds()
             && !state.progress().getDue()
             && submission.getRound() == state.round()
             && isAsked(agentId)

@@ -1,4 +1,4 @@
 package io.coppice.aggregator.shards;
 
-/** One round of one run; round -1 is initial pruning. */
+/** One round of one run. */
 record RoundId(String runId, int round) {}

@@ -43,13 +43,10 @@ public final class ShardChecks {
   private static final int ROUNDS_AHEAD = 2;
 
   /** The "last closed round" of a run that has closed none. */
-  static final int BEFORE_ALL_ROUNDS = -2;
+  static final int BEFORE_ALL_ROUNDS = -1;
 
   /** The "last closed round" of a finished run. */
   static final int AFTER_ALL_ROUNDS = Integer.MAX_VALUE;
-
-  /** Initial pruning. A run without it starts with round 0, whose close may be slow, too. */
-  private static final int FIRST_ROUND = -1;
 
   private ShardChecks() {}
 
@@ -74,9 +71,9 @@ public final class ShardChecks {
   /** Checks that updates for this round are accepted now. */
   static Optional<Fault> round(UpdateShard shard, OptionalInt closed) {
     int last = closed.orElse(BEFORE_ALL_ROUNDS);
-    int most = Math.max(last, FIRST_ROUND) + ROUNDS_AHEAD;
-    if (shard.getRound() < FIRST_ROUND) {
-      return fault(RejectReason.MALFORMED, "The first round is -1, not %d.", shard.getRound());
+    int most = last + ROUNDS_AHEAD;
+    if (shard.getRound() < 0) {
+      return fault(RejectReason.MALFORMED, "The first round is 0, not %d.", shard.getRound());
     }
     if (shard.getRound() <= last) {
       return fault(RejectReason.LATE, "Round %d is closed.", shard.getRound());

@@ -104,16 +104,6 @@ class RunMetersTest {
   }
 
   @Test
-  void initialPruningHasItsOwnDeadline() {
-    run.setInitialPruning(AggregatorDriver.initialPruning());
-    long deadline = run.getInitialPruning().getDeadlineMillis();
-    assertThat(deadline).isNotEqualTo(DEADLINE);
-    meters.found(RUN, progress(-1).setDeadlineAt(50_000 + deadline).build());
-    meters.written(closed(-1, 52_500), 52_500);
-    assertThat(timer("coppice.round.duration").totalTime(TimeUnit.MILLISECONDS)).isEqualTo(2500);
-  }
-
-  @Test
   void timesAggregationFromTheClosingOfTheRound() {
     meters.found(RUN, progress(1).build());
     meters.written(closed(1, 52_500), 52_500);

@@ -390,7 +390,7 @@ class PatienceTest {
 
     private void join(String id, String partner, KeeperKeys keeper) {
       ByteBuffer key = Signatures.encode(partners.key(partner).getPublic());
-      AgentJoined joined = new AgentJoined(RUN, id, Instant.EPOCH, 1, 1L, null, key, keeper);
+      AgentJoined joined = new AgentJoined(RUN, id, Instant.EPOCH, 1, 1L, key, keeper);
       send(() -> coordinator.join(joined, now, now));
     }
 

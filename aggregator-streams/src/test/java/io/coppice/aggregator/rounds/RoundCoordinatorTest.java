@@ -98,7 +98,7 @@ class RoundCoordinatorTest {
         Topic.AGENTS,
         serdes.agents,
         new AgentJoined(
-            RUN, "a", Instant.EPOCH, 100, 50L, null, Signatures.encode(keys.getPublic()), null));
+            RUN, "a", Instant.EPOCH, 100, 50L, Signatures.encode(keys.getPublic()), null));
     update = update(0);
   }
 
@@ -172,7 +172,7 @@ class RoundCoordinatorTest {
         Topic.AGENTS,
         serdes.agents,
         new AgentJoined(
-            id, "a", Instant.EPOCH, 100, 50L, null, Signatures.encode(keys.getPublic()), null));
+            id, "a", Instant.EPOCH, 100, 50L, Signatures.encode(keys.getPublic()), null));
     sendAt(0, AggregatorDriver.DEADLINE * 9, Topic.TICKS, serdes.ticks, new Tick(id, 0));
     assertThat(ledger().getLast().getEvent()).isInstanceOf(AgentAccepted.class);
     command(id, RunAction.RESUME);
@@ -310,7 +310,7 @@ class RoundCoordinatorTest {
         Topic.AGENTS,
         serdes.agents,
         new AgentJoined(
-            RUN, "b", Instant.EPOCH, 100, 50L, null, Signatures.encode(keys.getPublic()), null));
+            RUN, "b", Instant.EPOCH, 100, 50L, Signatures.encode(keys.getPublic()), null));
     reportAll(0);
     send(Topic.DIGESTS, serdes.digests, digests(0, 0));
     send(Topic.DIGESTS, serdes.digests, digests(0, 1));

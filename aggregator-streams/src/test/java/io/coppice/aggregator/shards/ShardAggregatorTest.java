@@ -173,7 +173,7 @@ class ShardAggregatorTest {
             UpdateShard.newBuilder(shard).setValueCount(0).build(),
             UpdateShard.newBuilder(shard).setValueCount(1 << 30).build(), // times 4 is 0 as int
             UpdateShard.newBuilder(shard).setEncoding(TensorEncoding.BFLOAT16).build(),
-            UpdateShard.newBuilder(shard).setRound(-2).build(),
+            UpdateShard.newBuilder(shard).setRound(-1).build(),
             UpdateShard.newBuilder(shard).setAgentId("Not A Name").build(),
             UpdateShard.newBuilder(shard).setSubmission(ByteBuffer.allocate(31)).build())) {
       task.context.resetForwards();

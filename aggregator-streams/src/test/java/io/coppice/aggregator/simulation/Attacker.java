@@ -8,7 +8,6 @@ import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.task.RawRecord;
 import io.coppice.protocol.log.UpdateRecords;
 import io.coppice.schemas.AgentJoined;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RecordMutator;
@@ -206,11 +205,7 @@ final class Attacker {
         case 6, 7 -> submission.setMaskVersion(submission.getMaskVersion() + 1);
         case 8, 9, 10 -> submission.setUnblinds(ByteBuffer.allocate(32));
         case 11 -> submission.setUnblinds(huge());
-        case 12 -> {
-          LayerMask layer = AggregatorDriver.layer(4);
-          layer.setName("x".repeat(huge().remaining()));
-          submission.setProposedMask(List.of(layer));
-        }
+        case 12 -> submission.setRound(-1);
         case 16, 17, 18 ->
             submission.setCostProfile(run.costProfile(pick(List.of(1.0, 1e15, 0.0, Double.NaN))));
         case 19 -> submission.setCostProfile(null);
@@ -242,15 +237,14 @@ final class Attacker {
     Raw raw = new Raw(Topic.RUNS, log.runPartition(id), id.getBytes(UTF_8), value);
     Mutant mutant = mutator.mutate(raw, Kind.FIELD);
     write(mutant.raw());
-    MaskPublished mask =
-        AggregatorDriver.mask(id, 0, sound.getInitialPruning() == null ? 0 : -1, 8);
+    MaskPublished mask = AggregatorDriver.mask(id, 0, 0, 8);
     log.write(Topic.MASKS, id, mask);
     for (String agent : SimulatedRun.HONEST) {
       ByteBuffer key = SimulatedRun.publicKey(agent);
       log.write(
           Topic.AGENTS,
           LogKeys.agent(id, agent),
-          new AgentJoined(id, agent, Instant.EPOCH, 100, 50L, null, key, null));
+          new AgentJoined(id, agent, Instant.EPOCH, 100, 50L, key, null));
     }
     return "defined " + id + " with " + mutant.change();
   }

@@ -174,10 +174,7 @@ final class SimulatedRun {
     switch (random.nextInt(6)) {
       case 0 -> run.getParticipation().setParticipants(2);
       case 1 -> run.getTraining().setClip(true);
-      case 2 -> {
-        run.getPruning().setPolicy("prunefl");
-        run.setInitialPruning(AggregatorDriver.initialPruning());
-      }
+      case 2 -> run.getPruning().setPolicy("prunefl");
       case 3 -> makeTable(run);
       case 4 -> {
         makeOwnNetwork(run);
@@ -316,8 +313,6 @@ final class SimulatedRun {
           rejected.add(e.getAgentId());
         }
       }
-      case LedgerEvent.Opened(var e) when RunDefinition.isInitialPruning(e.getRound()) ->
-          sent.clear();
       case LedgerEvent.Closed(var closed) -> {
         sent.clear();
         fold.onClosed(closed);
@@ -344,17 +339,14 @@ final class SimulatedRun {
   void prune() {
     if (!hasSentMask) {
       hasSentMask = true;
-      fold.onMask(publish(mask(run.firstRound(), MaskOrigin.INITIAL, Mask.full(run.layout()))));
-      fold.restore(run.firstRound(), 0, InitialModel.of(log, run));
+      fold.onMask(publish(mask(0, MaskOrigin.INITIAL, Mask.full(run.layout()))));
+      fold.restore(0, 0, InitialModel.of(log, run));
     } else if (folded != null && fold.maskVersion() < run.maskVersionIn(fold.nextRound())) {
       fold.onMask(publish(nextMask()));
     }
   }
 
   private MaskPublished nextMask() {
-    if (RunDefinition.isInitialPruning(folded.round())) {
-      return mask(0, MaskOrigin.INITIAL_PRUNING, folded.proposed());
-    }
     PruningDecision decision = decider.decide(folded.outcome(run));
     MaskPublished mask = mask(fold.nextRound(), MaskOrigin.RECONFIGURATION, decision.mask());
     mask.setDecision(decision.changesSince(fold.mask()));
@@ -440,14 +432,7 @@ final class SimulatedRun {
   AgentJoined joined(String id) {
     AgentJoined joined =
         new AgentJoined(
-            run.id(),
-            id,
-            Instant.EPOCH,
-            100,
-            (long) run.samplesPerRound(),
-            null,
-            publicKey(id),
-            null);
+            run.id(), id, Instant.EPOCH, 100, (long) run.samplesPerRound(), publicKey(id), null);
     if (PARTNERS.contains(id)) {
       RunKeys keys =
           new RunKeys(key(id, NamedParameterSpec.X25519), key(id, NamedParameterSpec.ML_KEM_768));
@@ -502,16 +487,13 @@ final class SimulatedRun {
             state.progress().getLastDigest(),
             mask.getDigest(),
             deltas,
-            run.firstRound(),
+            0,
             NONE));
     if (run.isPrivate()) {
       statement.setBlinding(
           new Blinding(
               StartModel.digest(mask, fold.parameters()),
               Collections.nCopies(PARTNERS.size(), ByteBuffer.allocate(ENCAPSULATION_BYTES))));
-    }
-    if (RunDefinition.isInitialPruning(statement.getRound())) {
-      statement.setProposedMask(List.of(AggregatorDriver.layer(4 + random.nextInt(4))));
     }
     if (run.statesCostIn(statement.getRound())) {
       statement.setCostProfile(costProfile(random.nextDouble(1, 1e6)));

@@ -27,7 +27,6 @@ import io.coppice.schemas.Architecture;
 import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundEvaluated;
@@ -74,7 +73,6 @@ final class Workers {
   enum Kind {
     PLAIN,
     SAMPLED,
-    INITIAL_PRUNING,
     MEASURED_COST,
     POLICY_WITH_MEMORY,
     LARGE,
@@ -132,8 +130,6 @@ final class Workers {
     switch (kind) {
       case PLAIN -> run.setEvaluation(new Evaluation(2, EvaluationMode.FEDERATED, 0));
       case SAMPLED -> run.setParticipation(new Participation(4, random.nextInt(1, 3), DEADLINE, 2));
-      case INITIAL_PRUNING ->
-          run.setInitialPruning(new InitialPruning(20, 5, 1, 1, 0.0, 0.1, 5, 2 * DEADLINE));
       case MEASURED_COST -> run.setShardValues(ONE_SHARD).getCost().setFleetQuantile(0.5);
       case POLICY_WITH_MEMORY -> {
         run.setRounds(12).getPruning().setPolicy("units");
@@ -224,7 +220,7 @@ final class Workers {
     }
     Dataset all =
         Dataset.ofFloats(SHAPE, images, random.ints(SAMPLES, 0, SHAPE.classes()).toArray());
-    return new AgentData(all, Optional.of(all), Optional.empty());
+    return new AgentData(all, Optional.of(all));
   }
 
   /** Skips the profiling of the device, which would take real seconds at each start. */

@@ -198,7 +198,7 @@ class BadInputTest {
           prune TMP/empty.json                   | TMP/empty.json: layers is missing, or has the wrong type.
           tail nothing --dir TMP                 | There is no topic 'nothing'; choose from runs, commands, agents, updates, submissions, rounds, rosters, aggregates, importance, summands, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
           tail rounds masks ticks --dir TMP      | There is no topic 'ticks'; choose from runs, commands, agents, updates, submissions, rounds, rosters, aggregates, importance, summands, masks, checkpoints, models, metrics, rejects, internal.checks, internal.closes, internal.digests, internal.ticks.
-          tail --round 3-1 --dir TMP             | --round is 3-1; it must be a round from -1 (initial pruning) on, or a range such as 10-12.
+          tail --round 3-1 --dir TMP             | --round is 3-1; it must be a round from -1 (the starting model) on, or a range such as 10-12.
           tail --limit 0 --dir TMP               | --limit is 0; it must be at least 1.
           tail rounds --dir TMP                  | --dir TMP has no log of a demo or a comparison.
           serve --dir TMP/none                   | --dir TMP/none has no log of a demo or a comparison.

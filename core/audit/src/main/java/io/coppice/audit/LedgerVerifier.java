@@ -2,7 +2,6 @@ package io.coppice.audit;
 
 import io.coppice.audit.ClosedRound.Rejection;
 import io.coppice.common.Failures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Agent;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.OutOfOrderException;
@@ -262,13 +261,7 @@ final class LedgerVerifier implements AutoCloseable {
               ? "Round " + opened.getRound() + " was opened while the run was stopped."
               : "Round " + opened.getRound() + " was opened with nobody to ask.");
     }
-    // Any agent that is not excluded may prune initially, because the coordinator skips slow
-    // ones, and their speed is not in the ledger.
-    boolean anyOne =
-        RunDefinition.isInitialPruning(opened.getRound())
-            && opened.getParticipants().size() == 1
-            && !state.agents().get(opened.getParticipants().getFirst()).getExcluded();
-    if (!anyOne && !opened.getParticipants().equals(due.get().getParticipants())) {
+    if (!opened.getParticipants().equals(due.get().getParticipants())) {
       throw Violation.at(
           record,
           "participants",

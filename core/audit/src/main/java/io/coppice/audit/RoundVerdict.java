@@ -6,7 +6,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 /**
  * A verified round.
  *
- * @param round from 0; -1 is initial pruning
+ * @param round from 0
  * @param maskVersion the mask in force
  * @param density of that mask
  * @param contributors updates that were counted

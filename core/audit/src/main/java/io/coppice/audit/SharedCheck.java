@@ -1,7 +1,6 @@
 package io.coppice.audit;
 
 import io.coppice.common.Figures;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.run.TrainingPlan;
@@ -192,7 +191,7 @@ final class SharedCheck implements AutoCloseable {
 
   /** Leaves as much time to recompute, so that one lost keeper does not make the others late. */
   private Duration longestWait() {
-    Duration deadline = Duration.ofMillis(RunDefinition.deadlineMillis(run.definition(), 0));
+    Duration deadline = Duration.ofMillis(run.deadlineMillis());
     Duration patience = run.mayLackKeepers() ? run.patience().orElseThrow() : deadline;
     return Collections.min(List.of(deadline.dividedBy(2), patience.dividedBy(2), MAX_WAIT));
   }

@@ -67,9 +67,9 @@ public final class Figures {
         Locale.ROOT, "%,." + Math.clamp((long) digits - whole, 0, 15) + "f", number);
   }
 
-  /** The name of a round. The one before round 0 is initial pruning. */
+  /** The name of a round. The one before round 0 is the start of the run. */
   public static String round(int round) {
-    return round < 0 ? "initial pruning" : "round " + round;
+    return round == -1 ? "the start" : "round " + round;
   }
 
   /** The first elements of a list, such as {@code a, b and 3 more}. */

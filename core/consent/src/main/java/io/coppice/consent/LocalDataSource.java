@@ -556,7 +556,6 @@ public final class LocalDataSource implements PartnerData {
     return new AgentData(
         data.train(),
         data.holdOut(),
-        data.initialPruning(),
         fitted ->
             hasNoise
                 ? describe(run, data.train(), fitted)

@@ -18,7 +18,6 @@ import static io.coppice.run.settings.Settings.EVALUATION_MODE;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ENCODING;
-import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.KEEPERS;
 import static io.coppice.run.settings.Settings.LEARNING_RATE;
 import static io.coppice.run.settings.Settings.LEARNING_RATE_DECAY;
@@ -273,12 +272,11 @@ public final class Continuation {
         "gradient steps would ruin its solved head");
     draft.choose(SEED, run.getSeed() + 1, "each run of a series draws other batches");
     draft.choose(POLICY, policy(draft, run), "the run continues a series");
-    draft.choose(INITIAL_PRUNING, false, "the model is trained already");
     Set<Setting<?>> dropped = dropped(draft, run);
     // Apart from the model's settings, inherit only non-default values. Defaults are derived again
     // because, for example, a learning rate decay for 150 rounds does not suit 20.
     Settings.ALL.stream()
-        .filter(setting -> !dropped.contains(setting) && !setting.isIn(INITIAL_PRUNING.key()))
+        .filter(setting -> !dropped.contains(setting))
         .filter(setting -> setting.isIn("model") || Defaults.isChanged(setting, run))
         .forEach(setting -> draft.inherit(setting, run));
     if (draft.hasDifferentialPrivacy()) {

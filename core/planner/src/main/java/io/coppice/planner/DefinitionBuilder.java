@@ -6,7 +6,6 @@ import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
-import static io.coppice.run.settings.Settings.PRIVACY;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Failures;
@@ -144,12 +143,7 @@ record DefinitionBuilder(RunDraft draft) {
   private <T> void fill(Setting<T> setting, TrainingRun run) {
     Object content = draft.content(setting).orElseGet(() -> resolve(setting, run));
     if (content != null && !setting.set(run, content) && draft.given().has(setting)) {
-      throw error(
-          setting,
-          setting
-              + (setting.isIn(PRIVACY.key())
-                  ? " needs a private run, which has keepers; use --privacy."
-                  : " has no effect: the run has no initial pruning."));
+      throw error(setting, setting + " needs a private run, which has keepers; use --privacy.");
     }
   }
 

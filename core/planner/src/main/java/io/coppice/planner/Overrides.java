@@ -204,11 +204,8 @@ public final class Overrides {
         .filter(cost -> cost.startsWith("measured"))
         .ifPresent(_ -> unused.add(Settings.COST));
     policy.settings().forEach(unused::remove);
-    if (name.equals(RunDefinition.NO_PRUNING)) { // a comparison adds the warm start in a second run
+    if (name.equals(RunDefinition.NO_PRUNING)) {
       unused.addAll(List.of(Settings.START_DENSITY, Settings.MAX_TRAFFIC));
-      given.keySet().stream()
-          .filter(one -> one.isIn(Settings.INITIAL_PRUNING.key()))
-          .forEach(unused::add);
     }
     return only(setting -> !policy.ignores(setting) && !unused.contains(setting))
         .with(POLICY, name);

@@ -3,7 +3,6 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.HALF_LIFE;
 import static io.coppice.run.settings.Settings.IMPORTANCE_ROUNDS;
-import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.MAX_DECREASE;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.POLICY;
@@ -76,10 +75,8 @@ final class PruningDefaults {
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
 
-    // Small data get few rounds and no initial pruning. Then PruneFL would save next to nothing.
-    boolean isSmall =
-        draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent()
-            && draft.chosen(INITIAL_PRUNING).equals(Optional.of(false));
+    // Small data get few rounds. Then PruneFL would save next to nothing.
+    boolean isSmall = draft.chosen(ROUNDS).filter(rounds -> rounds < PRUNEFL_ROUNDS).isPresent();
     boolean isUsual =
         draft.hasDifferentialPrivacy() ? NoiseDefaults.areIn(run) : draft.isPrivate() || isSmall;
     if (isUsual || Settings.isTiny(run)) {
@@ -89,8 +86,7 @@ final class PruningDefaults {
         // The network does not fit its data, and the validator will say why.
       }
     }
-    boolean isUnasked =
-        !draft.given().has(POLICY, DENSITY, MAX_DENSITY) && !draft.is(INITIAL_PRUNING, true);
+    boolean isUnasked = !draft.given().has(POLICY, DENSITY, MAX_DENSITY);
     if (isUnasked
         && !draft.cutsUnits()
         && InitialWeights.of(draft, run) == InitialWeights.TRAINED) {
@@ -267,7 +263,7 @@ final class PruningDefaults {
    * pruning.
    */
   static Optional<Diagnostic> tooShort(TrainingPlan run) {
-    if (!MaskPolicy.of(run.definition()).prunesSlowly() || run.firstRound() < 0) {
+    if (!MaskPolicy.of(run.definition()).prunesSlowly()) {
       return Optional.empty();
     }
     int rounds = run.definition().getRounds();

@@ -1,7 +1,6 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.ALGORITHM;
-import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LONG_SUMS;
 import static io.coppice.run.settings.Settings.LOSS;
 import static io.coppice.run.settings.Settings.NETWORK;
@@ -234,7 +233,7 @@ public final class Recipe {
   private static boolean includes(Setting<?> setting) {
     return Set.of(ALGORITHM, ROUNDS, NETWORK, Settings.WIDTH, LOSS, RANGE).contains(setting)
         || (setting.isIn("training") && !setting.equals(LONG_SUMS))
-        || (setting.isIn("pruning") && !setting.isIn(INITIAL_PRUNING.key()))
+        || setting.isIn("pruning")
         || setting.isIn("encoding");
   }
 }

@@ -6,7 +6,6 @@ import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.TrainingRun;
@@ -144,6 +143,6 @@ public final class SettingsText {
   }
 
   private static boolean isGroup(Optional<Object> value) {
-    return value.filter(v -> v instanceof InitialPruning || v instanceof Privacy).isPresent();
+    return value.filter(v -> v instanceof Privacy).isPresent();
   }
 }

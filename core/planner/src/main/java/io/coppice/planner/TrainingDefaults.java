@@ -7,7 +7,6 @@ import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
 import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
-import static io.coppice.run.settings.Settings.INITIAL_PRUNING;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
 import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.NETWORK;
@@ -52,10 +51,7 @@ public final class TrainingDefaults {
   /** Tables with fewer rows are small: few agents and rounds are enough. */
   static final int SMALL = 1000;
 
-  /**
-   * Image sets below this size get no initial pruning, because that runs on a single agent and
-   * would overfit its data.
-   */
+  /** Image sets below this size get the defaults of small data. */
   private static final int FEW_IMAGES = 10_000;
 
   /** The batch size, by the minimum number of samples per agent. */
@@ -149,7 +145,6 @@ public final class TrainingDefaults {
         ROUNDS,
         samples < SMALL ? SHORT_RUN : DEFAULT_ROUNDS,
         areImages ? "few images" : samples < SMALL ? "a small table" : "a table");
-    draft.choose(INITIAL_PRUNING, false, "the network is small");
     if (draft.validatesEachRound() && samples < SMALL) {
       draft.choose(WIDTH, 32, "the sums of a wider network show more of a small table");
     }
@@ -203,8 +198,7 @@ public final class TrainingDefaults {
     }
     boolean asksForPruning =
         !given.get(POLICY).stream().allMatch(RunDefinition.NO_PRUNING::equals)
-            || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent()
-            || given.get(INITIAL_PRUNING).orElse(false);
+            || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent();
     if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsSizeLimit(draft)) {
       return;
     }

@@ -60,10 +60,9 @@ class DataDefaultsTest {
                     Settings.BATCH,
                     Settings.LOCAL_STEPS,
                     Settings.ROUNDS,
-                    Settings.INITIAL_PRUNING,
                     Settings.WEIGHT_DECAY)
                 .<Object>map(setting -> draft.get(setting).orElseThrow()))
-        .containsExactly("tabular", batch, steps, rounds, false, decay);
+        .containsExactly("tabular", batch, steps, rounds, decay);
   }
 
   @Test

@@ -59,8 +59,7 @@ class OverridesPropertyTest {
     TrainingRun run = run(RandomFile.valid(new Random(seed)));
     for (Setting<?> setting : Settings.ALL) {
       Optional<String> text = setting.text(run);
-      if (text.isPresent()
-          && !setting.key().matches("agents.trusted-keys|pruning.initial|cost|data\\..*")) {
+      if (text.isPresent() && !setting.key().matches("agents.trusted-keys|cost|data\\..*")) {
         assertThat(rewritten(setting.type(), text.get())).isEqualTo(text.get());
       }
     }
@@ -74,7 +73,7 @@ class OverridesPropertyTest {
     do {
       setting = Settings.ALL.get(random.nextInt(Settings.ALL.size()));
     } while (ANY_WORD.contains(setting.key()));
-    String key = setting.key().startsWith("pruning.initial.") ? "pruning.initial" : setting.key();
+    String key = setting.key();
     file.set(key, "_broken_");
     Throwable refusal = catchThrowable(() -> run(file));
     assertThat(refusal).as(file.text()).isInstanceOf(UserError.class);

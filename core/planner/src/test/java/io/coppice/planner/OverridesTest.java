@@ -64,8 +64,6 @@ class OverridesTest {
     TrainingRun run = new Overrides().complete().build();
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getParticipation().getQuorum()).isEqualTo(5);
-    assertThat(run.getInitialPruning().getSamples()).isEqualTo(2000);
-    assertThat(run.getInitialPruning().getStartAccuracy()).isEqualTo(0.15);
     assertThat(SettingsText.difference(run, run("{}"))).isEmpty();
   }
 
@@ -122,19 +120,9 @@ class OverridesTest {
           {agents: {deadline: 1w}}               | f:1:21: agents.deadline is 1w; it must be a duration such as 60s, 5m or 1h, at most 365d.
           {training: {local-steps: 7000}}        | f:1:26: training.local-steps times training.batch is 140000; it must be at most 65536 where pruning.policy prunefl gathers gradients.
           {pruning: {policy: none, max-density: 0.5}} | f:1:39: pruning.policy none does not use pruning.max-density; leave it out, or use --pruning prunefl.
-          {pruning: {initial: {samples: 30}}}    | f:1:31: pruning.initial.samples is 30; it must be a multiple of training.batch, 20.
-          {pruning: {initial: false, initial.samples: 20}} | f:1:45: pruning.initial.samples has no effect: the run has no initial pruning.
           """)
   void reportsEachMistakeInOneSentence(String text, String message) {
     assertThatThrownBy(() -> run(text)).isInstanceOf(UserError.class).hasMessage(message);
-  }
-
-  @ParameterizedTest
-  @CsvSource({"lenet5, 25, 25", "conv2, 25, 5", "conv2, 2, 2"})
-  void initialPruningOfALargeNetworkDecidesSooner(String network, int every, int expected) {
-    String file = "{model: {network: %s}, pruning: {reconfigure-every: %d}}";
-    assertThat(run(file.formatted(network, every)).getInitialPruning().getDecideEvery())
-        .isEqualTo(expected);
   }
 
   @Test
@@ -160,7 +148,6 @@ class OverridesTest {
     TrainingRun snip = draft.withPolicy("snip").complete().build();
     assertThat(snip.getPruning().getMaxDensity()).isNull();
     assertThat(snip.getPruning().getTargetDensity()).isEqualTo(0.1);
-    assertThat(snip.getInitialPruning()).isNull();
     assertThat(draft.withPolicy("none").complete().getPruning().getTargetDensity()).isNull();
     Overrides aim = new Overrides().set("pruning.density=0.1").withPolicy("prunefl");
     assertThat(aim.complete().getPruning().getTargetDensity()).isEqualTo(0.1);
@@ -274,8 +261,6 @@ class OverridesTest {
           {model: {loss: bce}}              | model.loss softmax, not bce
           {agents: {participants: 7, quorum: 5}} | agents.participants none, not 7
           {agents: {deadline: 1s}}          | agents.deadline 1m, not 1s
-          {pruning: {initial: false}}       | pruning.initial true, not none
-          {pruning: {initial: {max-rounds: 3}}} | pruning.initial.max-rounds 200, not 3
           {cost: measured}                  | cost paper, not measured
           {encoding: {importance: bfloat16}} | encoding.importance ufloat8, not bfloat16
           {encoding: {aggregate: float32}} | encoding.aggregate bfloat16, not float32
@@ -376,7 +361,6 @@ class OverridesTest {
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture().getNetwork()).isEqualTo("custom");
     assertThat(run.getEvaluation().getMode()).isEqualTo(EvaluationMode.FEDERATED);
-    assertThat(run.getInitialPruning()).isNull();
     TrainingPlan definition = TrainingPlan.of(run, 0);
     assertThat(definition.layout().prunable())
         .extracting(ParameterTensor::layer)
@@ -442,7 +426,6 @@ class OverridesTest {
     assertThat(price.getData().getTargetMean()).isEqualTo(1e5);
     assertThat(price.getArchitecture().getClasses()).isEqualTo(1);
     assertThat(price.getTraining().getLearningRate()).isEqualTo(0.01);
-    assertThat(price.getInitialPruning()).isNull();
   }
 
   @ParameterizedTest

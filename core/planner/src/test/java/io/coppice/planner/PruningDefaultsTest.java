@@ -60,7 +60,7 @@ class PruningDefaultsTest {
         TABLE + "3 | 0.5 | 0",
         TABLE + "8 | 0.5 | 10",
         TABLE + "26 pruning.policy=units | 0.2 | 10",
-        "pruning.initial=false | 0.25 | 10",
+        "model.network=lenet5 | 0.25 | 10",
         "model.input=[3,32,32] | 0.7 | 10",
         "model.network=conv2 | 0.25 | 0",
         OWN + "| 0.5 | 10"
@@ -208,15 +208,10 @@ class PruningDefaultsTest {
   /** 26 whole rounds, 24 at density 0.7, and importance worth one round make 43.8 of 50. */
   @Test
   void aRunThatIsTooShortForPruneFlSaysSo() {
-    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=50")))
-        .contains("1 pruning step in 50 rounds, it saves at most 13 % of the upload");
-    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=27")))
-        .contains("saves none");
-    assertThat(explanation(draft("privacy=false pruning.initial=false rounds=100")))
-        .doesNotContain("too short");
     assertThat(explanation(draft("privacy=false rounds=50")))
-        .as("initial pruning")
-        .doesNotContain("too short");
+        .contains("1 pruning step in 50 rounds, it saves at most 13 % of the upload");
+    assertThat(explanation(draft("privacy=false rounds=27"))).contains("saves none");
+    assertThat(explanation(draft("privacy=false rounds=100"))).doesNotContain("too short");
   }
 
   @ParameterizedTest

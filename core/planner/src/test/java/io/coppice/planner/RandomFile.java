@@ -57,7 +57,6 @@ final class RandomFile {
     maybe("pruning.half-life", pick("1", "10000", "0.5"));
     maybe("pruning.importance", pick("every-round", "last-round"));
     drawDensities(policy);
-    drawInitial(policy, batch);
     maybe("evaluation.every", String.valueOf(between(1, 20)));
     maybe("evaluation.mode", pick("central", "federated"));
     maybe("cost", policy.equals("none") ? "paper" : pick("paper", "measured", "measured:0.9"));
@@ -74,21 +73,6 @@ final class RandomFile {
     if (List.of("snip", "magnitude").contains(policy)) {
       values.put("pruning.density", "0." + between(10, 99));
     }
-  }
-
-  private void drawInitial(String policy, int batch) {
-    if (!policy.equals("prunefl")) {
-      maybe("pruning.initial", "false");
-      return;
-    }
-    maybe(
-        "pruning.initial",
-        pick(
-            "true",
-            "false",
-            "{}",
-            "{samples: " + batch * between(1, 10) + ", max-rounds: 5, deadline: 1m}",
-            "{decide-every: 2}"));
   }
 
   private int between(int least, int most) {

@@ -18,7 +18,6 @@ import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.ImportanceRounds;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
@@ -42,18 +41,7 @@ class RunDefinitionTest {
   }
 
   @Test
-  void initialPruningIsTheRoundBeforeTheFirst() {
-    assertThat(run.firstRound()).isZero();
-    TrainingRun pruned =
-        TestRecords.definition()
-            .setInitialPruning(new InitialPruning(10, 5, 1, 1, 0.1, 0.1, 5, 1000L))
-            .build();
-    assertThat(TrainingPlan.of(pruned, 0).firstRound()).isEqualTo(-1);
-  }
-
-  @Test
   void learningRateDecaysFromRoundToRound() {
-    assertThat(run.learningRate(-1)).isEqualTo(0.1);
     assertThat(run.learningRate(0)).isEqualTo(0.1);
     assertThat(run.learningRate(2)).isCloseTo(0.025, within(1e-15));
   }

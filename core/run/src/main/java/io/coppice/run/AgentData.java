@@ -16,7 +16,6 @@ import java.util.function.UnaryOperator;
  * @param holdOut samples to evaluate on, if the run asks the agents to evaluate. If the run
  *     {@linkplain TrainingPlan#holdsOut holds out rows}, {@link #preprocess} puts the validation
  *     rows here, or nothing if they are too few
- * @param initialPruning samples for initial pruning; if empty, they are drawn from {@code train}
  * @param privately filters the preprocessed training samples down to those that a private run may
  *     use
  * @param split the partner's own validation split. It is empty in a simulation, where the rows are
@@ -25,7 +24,6 @@ import java.util.function.UnaryOperator;
 public record AgentData(
     Dataset train,
     Optional<Dataset> holdOut,
-    Optional<Dataset> initialPruning,
     UnaryOperator<Dataset> privately,
     Optional<Split> split) {
 
@@ -57,19 +55,18 @@ public record AgentData(
   public static final int MIN_VALIDATED = 50;
 
   /** Data without a filter for private runs, and without a stored validation split. */
-  public AgentData(Dataset train, Optional<Dataset> holdOut, Optional<Dataset> initialPruning) {
-    this(train, holdOut, initialPruning, UnaryOperator.identity(), Optional.empty());
+  public AgentData(Dataset train, Optional<Dataset> holdOut) {
+    this(train, holdOut, UnaryOperator.identity(), Optional.empty());
   }
 
   /** Training data only. */
   public static AgentData of(Dataset train) {
-    return new AgentData(train, Optional.empty(), Optional.empty());
+    return new AgentData(train, Optional.empty());
   }
 
   /** Returns a copy that applies a further filter after {@link #privately}. */
   public AgentData choosing(UnaryOperator<Dataset> further) {
-    return new AgentData(
-        train, holdOut, initialPruning, fitted -> further.apply(privately.apply(fitted)), split);
+    return new AgentData(train, holdOut, fitted -> further.apply(privately.apply(fitted)), split);
   }
 
   /**
@@ -136,9 +133,6 @@ public record AgentData(
   }
 
   private AgentData with(TrainingPlan run, Dataset training, Optional<Dataset> validation) {
-    return new AgentData(
-        training,
-        run.holdsOut() ? validation : holdOut.map(run::preprocess),
-        initialPruning.map(run::preprocess));
+    return new AgentData(training, run.holdsOut() ? validation : holdOut.map(run::preprocess));
   }
 }

@@ -15,7 +15,6 @@ import java.util.Optional;
  *     parameters, in layout order
  * @param upload the importance that the mask decision needs, one value per parameter in layout
  *     order; empty if the round does not ask for it
- * @param proposedMask the result of initial pruning; empty in every other round
  */
 public record ClientUpdate(
     int round,
@@ -24,23 +23,14 @@ public record ClientUpdate(
     double trainLoss,
     double trainSeconds,
     Values values,
-    Optional<float[]> upload,
-    Optional<Mask> proposedMask) {
+    Optional<float[]> upload) {
 
   /**
-   * An update of weight 1 for the round that starts from {@code model}. It has no loss, upload or
-   * proposed mask.
+   * An update of weight 1 for the round that starts from {@code model}. It has no loss or upload.
    */
   public static ClientUpdate of(RunModel model, Values values, double seconds) {
     return new ClientUpdate(
-        model.nextRound(),
-        model.maskVersion(),
-        1,
-        0,
-        seconds,
-        values,
-        Optional.empty(),
-        Optional.empty());
+        model.nextRound(), model.maskVersion(), 1, 0, seconds, values, Optional.empty());
   }
 
   /** Seconds since a value of {@link System#nanoTime}. */
@@ -54,7 +44,6 @@ public record ClientUpdate(
         values instanceof Values.Mean mean
             ? new Values.Mean(DeltaOrder.toLog(run, mask, mean.floats()))
             : values;
-    return new ClientUpdate(
-        round, maskVersion, weight, trainLoss, trainSeconds, sorted, upload, proposedMask);
+    return new ClientUpdate(round, maskVersion, weight, trainLoss, trainSeconds, sorted, upload);
   }
 }

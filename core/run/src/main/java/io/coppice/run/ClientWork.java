@@ -2,10 +2,8 @@ package io.coppice.run;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.engine.Network;
-import io.coppice.pruning.CostModel;
 import java.util.List;
 import java.util.Optional;
-import org.apache.avro.specific.SpecificRecord;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -45,11 +43,8 @@ public interface ClientWork extends AutoCloseable {
   @Override
   default void close() {}
 
-  /** The agent's services to the algorithm during one round: its deadline, and ways to report. */
+  /** The agent's services to the algorithm during one round: its deadline, and a way to warn. */
   interface Turn {
-
-    /** Seconds from the opening of the round to its deadline. */
-    double deadline();
 
     /** Whether work that has taken so many seconds may continue, and still meet the deadline. */
     boolean allows(double seconds);
@@ -57,24 +52,11 @@ public interface ClientWork extends AutoCloseable {
     /** Whether the round still wants this update. Each call reads the log. */
     boolean isAsked();
 
-    /** Estimates how many seconds a round takes on this device. */
-    CostModel cost();
-
     /**
      * Tells the device's owner that it was too slow for this round.
      *
      * @param what the consequence, as a clause such as "it trained 8 of 20 steps"
      */
     void tooSlow(String what);
-
-    /**
-     * Publishes how long a usual round takes here, so that a faster agent may be asked instead.
-     *
-     * @return false if the speed was known already
-     */
-    boolean publishSpeed(double roundSeconds);
-
-    /** Writes a metric to the log. It must be one of the event types of {@code MetricEntry}. */
-    void report(SpecificRecord metric);
   }
 }

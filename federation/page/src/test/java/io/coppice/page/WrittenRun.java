@@ -198,7 +198,7 @@ final class WrittenRun implements AutoCloseable {
         new MaskPublished(
             run.id(),
             first ? 0 : mask.getVersion() + 1,
-            first ? run.firstRound() : round() + 1,
+            first ? 0 : round() + 1,
             first ? MaskOrigin.INITIAL : MaskOrigin.RECONFIGURATION,
             LogTensors.toLog(kept),
             kept.activeParameters(),

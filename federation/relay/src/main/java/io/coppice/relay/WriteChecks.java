@@ -15,7 +15,6 @@ import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.LogKeys;
@@ -236,7 +235,6 @@ final class WriteChecks {
   private String observer(MetricEntry metric) {
     return switch (metric.getEvent()) {
       case AgentRound round -> round.getAgentId();
-      case InitialPruningProgress progress -> progress.getAgentId();
       case RoundEvaluated evaluated ->
           run(metric.getRunId()).definition().getEvaluation().getMode() == EvaluationMode.FEDERATED
               ? evaluated.getEvaluator()

@@ -642,7 +642,7 @@ class RelayServerTest {
   }
 
   private static Written joined(String agent, ByteBuffer key, KeeperKeys keeper) {
-    AgentJoined joined = new AgentJoined(run.id(), agent, Instant.EPOCH, 1, 1L, null, key, keeper);
+    AgentJoined joined = new AgentJoined(run.id(), agent, Instant.EPOCH, 1, 1L, key, keeper);
     return new Written(
         new Place(Topic.AGENTS, 0),
         LogKeys.agent(run.id(), agent),

@@ -96,7 +96,7 @@ final class CentralEvaluator extends RunWorker {
    * if some closed before this worker started.
    */
   private boolean lacksStart() {
-    return evaluated.isEmpty() && run.firstRound() == 0 && run.isEvaluated(-1);
+    return evaluated.isEmpty() && run.isEvaluated(-1);
   }
 
   /**

@@ -7,7 +7,6 @@ import com.sun.management.ThreadMXBean;
 import io.coppice.aggregator.shards.ShardChecks;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.protocol.ledger.Admission;
-import io.coppice.protocol.ledger.PrunerChoice;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.ledger.ShardValues;
@@ -44,7 +43,6 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -244,9 +242,6 @@ class RecordsFuzzTest {
     } else if (Signatures.isKey(joined.getPublicKey())) {
       state.refusal(joined.getAgentId(), joined.getPublicKey());
     }
-    PrunerChoice pruners = new PrunerChoice(run, new HashMap<>());
-    pruners.joined(joined.getAgentId(), joined.getCostProfile());
-    pruners.choose(List.of(joined.getAgentId(), "other"));
   }
 
   private static void sum(UpdateShard shard) {
@@ -265,7 +260,7 @@ class RecordsFuzzTest {
         .trustedKey(submission.getAgentId())
         .ifPresent(key -> Signatures.isSignedBy(submission, key));
     // The coordinator has refused other rounds before.
-    int round = Math.clamp(submission.getRound(), definition.firstRound(), definition.lastRound());
+    int round = Math.clamp(submission.getRound(), 0, definition.lastRound());
     Admission admission = new Admission(definition, run.mask(), round);
     if (admission.statement(submission, Long.MAX_VALUE).isEmpty()
         && submission.getBasis() != null) {

@@ -135,7 +135,7 @@ class RelayFuzzTest {
 
   static Stream<byte[]> seeds() throws IOException {
     ByteBuffer key = Signatures.encode(KEY.getPublic());
-    AgentJoined agent = new AgentJoined("run", NAME, Instant.EPOCH, 1, 1L, null, key, null);
+    AgentJoined agent = new AgentJoined("run", NAME, Instant.EPOCH, 1, 1L, key, null);
     AgentJoined keeper =
         AgentJoined.newBuilder(agent)
             .setKeeperKeys(RunKeys.create().publish(run, NAME, KEY.getPrivate()))

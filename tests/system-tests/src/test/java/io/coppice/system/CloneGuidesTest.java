@@ -49,9 +49,7 @@ class CloneGuidesTest {
       Files.writeString(operator.file("run.yaml"), page.split("```(yaml)?\n")[1]);
       assertThat(operator.shell(guide.next("--dry-run"))).contains("max-density");
       Command start =
-          operator.type(
-              guide.next("--watch")
-                  + " --model logistic --set pruning.initial=false --set agents.deadline=1h");
+          operator.type(guide.next("--watch") + " --model logistic --set agents.deadline=1h");
       start.await("waits for agents");
       ShownOutput.in("docs/runs.md", "is defined").varying("lenet5").assertPrinted(start.output());
 

@@ -8,7 +8,6 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;
@@ -63,26 +62,14 @@ class CompareProcessTest {
     Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
     Path out = temporary.resolve("warm");
     List<String> options = options(data, out, "prunefl");
-    options.set(options.indexOf("pruning.initial=false"), "pruning.initial=true");
-    options.addAll(List.of("--set", "pruning.initial.decide-every=1"));
     CommandRun compared = run(options);
     assertThat(compared.exitCode()).as(compared.toString()).isZero();
     assertThat(compared.out()).contains("Comparing prunefl, none, none-warm");
 
     try (EmbeddedCluster cluster = EmbeddedCluster.start(out, 0);
-        RunView pruned = view(cluster, "prunefl");
         RunView warm = view(cluster, "none-warm");
         RunView cold = view(cluster, "none")) {
-      InitialPruningProgress start = pruned.initialPruning().orElseThrow();
-      InitialPruningProgress same = warm.initialPruning().orElseThrow();
-      assertThat(same.getLocalRound()).isEqualTo(start.getLocalRound()).isLessThan(200);
-      assertThat(same.getAgentId()).isEqualTo(start.getAgentId());
       assertThat(warm.mask().orElseThrow().density()).isOne();
-      assertThat(warm.round(-1).orElseThrow().estimatedSeconds())
-          .isGreaterThan(same.getEstimatedSeconds());
-      assertThat(same.getEstimatedSeconds()).isGreaterThan(start.getEstimatedSeconds());
-      assertThat(pruned.run().statesCostIn(-1)).isTrue();
-      assertThat(cold.run().firstRound()).isZero();
       assertThat(cold.round(0).orElseThrow().bytesDown())
           .as("nobody downloads initial weights")
           .isLessThan((long) Float.BYTES * cold.run().layout().size());
@@ -140,7 +127,7 @@ class CompareProcessTest {
   private static List<String> options(Path data, Path out, String policies) {
     List<String> options =
         new ArrayList<>(List.of("compare", "--policies", policies, "--out", out.toString()));
-    options.addAll(List.of("--data", data.toString(), "--set", "pruning.initial=false"));
+    options.addAll(List.of("--data", data.toString()));
     options.addAll(List.of("--rounds", String.valueOf(ROUNDS), "--agents", "2"));
     options.addAll(List.of("--link", "1mbit")); // slow enough to kill it in time
     options.addAll(List.of("--model", "logistic", "--batch", "5", "--partition", "iid"));

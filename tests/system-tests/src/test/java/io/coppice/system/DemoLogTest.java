@@ -65,7 +65,7 @@ class DemoLogTest {
     demo.addAll(
         List.of("--agents", "2", "--batch", "5", "--local-steps", "1", "--pruning", "prunefl"));
     demo.addAll(List.of("--set", "evaluation.every=1", "--set", "pruning.reconfigure-every=1"));
-    demo.addAll(List.of("--set", "pruning.initial=false", "--rounds"));
+    demo.add("--rounds");
 
     CommandRun trained = CommandRun.of(with(demo, "2"));
     assertThat(trained.err()).isEmpty();

@@ -288,7 +288,7 @@ class DemoProcessTest {
   private static List<String> call(Path data, Path directory, Path report, int rounds) {
     List<String> call = new ArrayList<>(List.of("demo"));
     call.addAll(List.of("--data", data.toString(), "--dir", directory.toString()));
-    call.addAll(List.of("--report", report.toString(), "--set", "pruning.initial=false"));
+    call.addAll(List.of("--report", report.toString()));
     call.addAll(List.of("--rounds", String.valueOf(rounds), "--agents", "3"));
     call.addAll(List.of("--local-steps", "2", "--batch", "5", "--partition", "iid"));
     call.addAll(List.of("--set", "evaluation.every=2", "--set", "pruning.reconfigure-every=4"));

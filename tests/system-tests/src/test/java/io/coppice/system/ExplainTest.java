@@ -441,29 +441,6 @@ class ExplainTest {
     }
   }
 
-  @Test
-  void initialPruningIsTheProposalOfOneAgent() throws Exception {
-    RunLog log =
-        finish(
-            scheduled(
-                TestRuns.tiny("proposed", 1, new Participation(2, 2, Definitions.NO_DEADLINE, null))
-                    .setInitialPruning(TestRuns.initialPruning())),
-            2);
-    Explanation explanation = explain(log.run(), -1);
-    assertThat(explanation.mask().recomputation().outcome()).isEqualTo(Outcome.SAME);
-    PruneFlDecision decision = explanation.decision();
-    assertThat(decision.proposedBy())
-        .isEqualTo(log.closed().getFirst().getContributors().getFirst().getAgentId());
-    assertThat(decision.recomputation().outcome()).isEqualTo(Outcome.SAME);
-    assertThat(decision.densityBefore()).isEqualTo(1);
-    assertThat(decision.densityAfter()).isEqualTo(maskFrom(log, 0).getDensity()).isLessThan(1);
-    assertThat(text(explanation)).contains("in initial pruning");
-
-    UnaryOperator<SpecificRecord> silent = value -> value instanceof UpdateSubmitted ? null : value;
-    assertThat(explain(log.run(), -1, silent).decision().recomputation().outcome())
-        .isEqualTo(Outcome.IMPOSSIBLE);
-  }
-
   @ParameterizedTest
   @CsvSource({"snip, 0.3, , 2, 0", "units, , 0.3, 8, 2"})
   void explainsPoliciesWithoutImportance(

@@ -11,7 +11,6 @@ import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.CloseReason;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
@@ -41,34 +40,29 @@ class FederationTest {
   @Test
   void runHasItsMasksAndCheckpoints() throws Exception {
     Participation everybody = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    TrainingPlan run =
-        cluster.define(
-            TestRuns.prunefl("whole", 8, everybody)
-                .setInitialPruning(TestRuns.initialPruning())
-                .build());
+    TrainingPlan run = cluster.define(TestRuns.prunefl("whole", 8, everybody).build());
     for (String agent : List.of("agent-0", "agent-1", "agent-2")) {
       cluster.startAgent(run, agent);
     }
     RunLog log = cluster.finish(run);
 
     theModelOfEveryCheckpointIsFoundByItsRound(log);
-    assertThat(log.closed()).hasSize(9).allMatch(c -> c.getReason() == CloseReason.ALL_REPORTED);
+    assertThat(log.closed()).hasSize(8).allMatch(c -> c.getReason() == CloseReason.ALL_REPORTED);
     assertThat(log.masks())
         .extracting(MaskPublished::getOrigin)
         .containsExactly(
             MaskOrigin.INITIAL,
-            MaskOrigin.INITIAL_PRUNING,
             MaskOrigin.RECONFIGURATION,
             MaskOrigin.RECONFIGURATION,
             MaskOrigin.RECONFIGURATION);
     assertThat(log.masks().getFirst().getDensity()).isEqualTo(1);
     assertThat(log.masks().stream().skip(1)).allMatch(mask -> mask.getDensity() < 0.9);
-    assertThat(log.masks().stream().skip(2))
+    assertThat(log.masks().stream().skip(1))
         .allMatch(mask -> mask.getDecision().getRemoved().stream().anyMatch(n -> n > 0));
-    // There are checkpoints with the masks of rounds 0 and 3, one by the clock before 6, and
+    // There is a checkpoint with the mask of round 3, one by the clock before 6, and
     // one at the end, 8. Before 5 and 7 it is too soon.
     assertThat(log.checkpoints().stream().map(CheckpointShard::getRound).distinct())
-        .containsExactlyInAnyOrder(0, 3, 6, 8);
+        .containsExactlyInAnyOrder(3, 6, 8);
     assertThat(log.roundsOf("agent-2")).containsExactly(0, 1, 2, 3, 4, 5, 6, 7);
   }
 
@@ -97,21 +91,16 @@ class FederationTest {
   @Test
   void slowAgentsHandInWhatTheyHave() throws Exception {
     int steps = 60_000;
-    int never = Integer.MAX_VALUE;
     TrainingPlan run =
         cluster.define(
             TestRuns.tiny("weak", 2, new Participation(2, 2, 20L, null))
                 .setTraining(Definitions.training(steps, 1, 1e-3, 1.0))
-                .setInitialPruning(new InitialPruning(20, never, 500, 500, 0.0, 0.1, never, 3000L))
                 .build());
     cluster.startAgent(run, "agent-0");
     cluster.startAgent(run, "agent-1");
     RunLog log = cluster.finish(run);
 
-    assertThat(log.joins().stream().filter(join -> join.getCostProfile() != null))
-        .as("those that have offered initial pruning to others")
-        .isNotEmpty();
-    assertThat(log.closed()).hasSize(3);
+    assertThat(log.closed()).hasSize(2);
     assertThat(log.closed().getLast().getContributors())
         .hasSize(2)
         .allMatch(contributor -> contributor.getWeight() < steps);

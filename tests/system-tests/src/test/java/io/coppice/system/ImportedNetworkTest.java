@@ -67,7 +67,6 @@ class ImportedNetworkTest {
         .set("agents.quorum=2")
         .set("training.learning-rate=0.01")
         .set("pruning.reconfigure-every=2")
-        .set("pruning.initial=false")
         .set("evaluation.every=2")
         .set("shard-values=1000");
   }

@@ -150,8 +150,7 @@ class InvalidUpdatesTest {
           .forEach((digest, reasons) -> assertThat(rejected.get(digest)).isIn(reasons));
       // It had another try each time, and used it.
       assertThat(log.roundsOf(Saboteur.ID))
-          .containsExactlyElementsOf(
-              IntStream.rangeClosed(run.firstRound(), run.lastRound()).boxed().toList());
+          .containsExactlyElementsOf(IntStream.rangeClosed(0, run.lastRound()).boxed().toList());
       assertThat(log.unreadable())
           .extracting(At::place)
           .containsExactlyInAnyOrderElementsOf(saboteur.undecodable());

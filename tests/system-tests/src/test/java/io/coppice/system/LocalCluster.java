@@ -173,7 +173,7 @@ final class LocalCluster extends TestCluster {
             wayOf(id),
             run,
             new AgentIdentity(id, key, ConsentPolicy.of(Terms.TRIAL)),
-            Workload.of(_ -> new AgentData(share(id), Optional.of(test), Optional.empty())),
+            Workload.of(_ -> new AgentData(share(id), Optional.of(test))),
             device,
             itsLink,
             new AgentMetrics(agentMeters, id, run.id()));

@@ -84,7 +84,6 @@ class OwnDataTest {
         .set("agents.quorum=2")
         .set("rounds=20")
         .set("evaluation.mode=federated")
-        .set("pruning.initial=false")
         .complete()
         .setRunId("tables")
         .setCreatedAt(Instant.now())

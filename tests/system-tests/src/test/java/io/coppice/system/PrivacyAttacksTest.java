@@ -462,7 +462,6 @@ class PrivacyAttacksTest {
           Map.entry("UpdateSubmitted.trainSeconds", Field.SAME),
           Map.entry("UpdateSubmitted.payloadBytes", Field.SAME),
           Map.entry("UpdateSubmitted.shards", Field.RANDOM), // the mask determines the lengths
-          Map.entry("UpdateSubmitted.proposedMask", Field.NEVER),
           Map.entry("UpdateSubmitted.costProfile", Field.NEVER),
           Map.entry("UpdateSubmitted.blinding", Field.RANDOM), // keepers compare the start
           Map.entry("UpdateSubmitted.unblinds", Field.NEVER),

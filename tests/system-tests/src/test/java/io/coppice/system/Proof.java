@@ -6,7 +6,6 @@ import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
@@ -19,7 +18,6 @@ import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
@@ -83,8 +81,7 @@ final class Proof {
   private void theLedgerIsAChainOfAllRounds() {
     assertThat(log.closed())
         .extracting(RoundClosed::getRound)
-        .containsExactlyElementsOf(
-            IntStream.rangeClosed(run.firstRound(), run.lastRound()).boxed().toList());
+        .containsExactlyElementsOf(IntStream.rangeClosed(0, run.lastRound()).boxed().toList());
     ByteBuffer previous = ByteBuffer.allocate(0);
     for (RoundClosed round : log.closed()) {
       assertThat(round.getPreviousDigest()).isEqualTo(previous);
@@ -209,8 +206,7 @@ final class Proof {
       mean[i] = (float) (sum[i] / (delta ? totalWeight : 1));
     }
     assertThat(aggregate.getValues())
-        .isEqualTo(
-            LogTensors.encode(aggregate.getEncoding(), aggregate.getRound(), mean, 0, mean.length));
+        .isEqualTo(LogTensors.encoding(aggregate.getEncoding()).encode(mean, 0, mean.length));
     assertThat(aggregate.getTotalWeight()).isEqualTo(totalWeight);
     assertThat(aggregate.getDigest()).isEqualTo(ContentDigest.of(aggregate));
   }
@@ -281,18 +277,17 @@ final class Proof {
     Mask mask = policy.initialMask(run, parameters);
     Decider decider = policy.begin(run);
     assertThat(log.masks().getFirst().getLayers()).isEqualTo(LogTensors.toLog(mask));
-    isTheCheckpoint(run.firstRound(), parameters);
+    isTheCheckpoint(0, parameters);
     float[][] moments = new float[run.momentsPerParameter()][parameters.length];
     float[] usual = new float[run.skipsLongSums() ? 1 : 0];
     for (RoundClosed round : closed.values()) {
       float[] before = parameters.clone();
       float[] active =
           inLayoutOrder(joined(round.getRound(), ShardKind.DELTA, mask.activeParameters()), mask);
-      boolean isStep = round.getRound() >= 0;
-      if (isStep && usual.length > 0 && isTooLong(round.getRound(), active, mask, before, usual)) {
+      if (usual.length > 0 && isTooLong(round.getRound(), active, mask, before, usual)) {
         Arrays.fill(active, 0);
       }
-      mask.scatterAdd(isStep ? step(round.getRound(), active, mask, moments) : active, parameters);
+      mask.scatterAdd(step(round.getRound(), active, mask, moments), parameters);
       indexes(tensor -> tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE).stream()
           .forEach(i -> parameters[i] = Math.max(parameters[i], 0x1p-126f));
       int next = round.getRound() + 1;
@@ -301,11 +296,7 @@ final class Proof {
         assertThat(published).isNotNull();
         assertThat(published.getDigest()).isEqualTo(ContentDigest.of(published));
         Mask decided =
-            round.getRound() == RunDefinition.INITIAL_PRUNING_ROUND
-                ? proposed(round)
-                : decider
-                    .decide(outcome(published, round, mask, before, active, parameters))
-                    .mask();
+            decider.decide(outcome(published, round, mask, before, active, parameters)).mask();
         assertThat(published.getLayers()).isEqualTo(LogTensors.toLog(decided));
         assertThat(published.getActiveParameters()).isEqualTo(decided.activeParameters());
         mask = decided;
@@ -318,7 +309,7 @@ final class Proof {
       }
       isTheCheckpoint(next, next > 0 ? joined(parameters, moments, usual) : parameters);
     }
-    assertThat(maskByRound.keySet()).containsExactly(run.firstRound());
+    assertThat(maskByRound.keySet()).containsExactly(0);
   }
 
   private float[] inLayoutOrder(float[] logged, Mask mask) {
@@ -429,24 +420,8 @@ final class Proof {
             ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
             : null;
     return new FoldedRound(
-            round,
-            mask,
-            before,
-            parameters,
-            delta,
-            upload,
-            null,
-            published.getCost(),
-            null,
-            null,
-            null)
+            round, mask, before, parameters, delta, upload, published.getCost(), null, null, null)
         .outcome(run);
-  }
-
-  private Mask proposed(RoundClosed round) {
-    List<LayerMask> proposed =
-        submissions.get(round.getContributors().getFirst().getSubmissionDigest()).getProposedMask();
-    return LogTensors.fromLog(run.layout(), proposed);
   }
 
   private float[] joined(int round, ShardKind kind, int length) {

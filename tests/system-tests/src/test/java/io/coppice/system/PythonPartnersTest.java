@@ -634,11 +634,7 @@ class PythonPartnersTest {
         "all partners have joined",
         () -> coalition.partners().all().stream().allMatch(partner -> partner.agent().isPresent()));
     List<String> options =
-        new ArrayList<>(
-            List.of(
-                "--model=" + directory.resolve(model),
-                "--set=pruning.initial=false",
-                "--set=evaluation.every=2"));
+        new ArrayList<>(List.of("--model=" + directory.resolve(model), "--set=evaluation.every=2"));
     List.of(settings).forEach(setting -> options.add("--set=" + setting));
     return define(id, options);
   }

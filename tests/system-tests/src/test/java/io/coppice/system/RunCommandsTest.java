@@ -92,7 +92,7 @@ class RunCommandsTest {
             """
             {seed: 1, rounds: 6, model: {network: logistic}, agents: {expected: 3, quorum: 3},
              training: {local-steps: 2, batch: 5}, evaluation: {every: 2},
-             pruning: {reconfigure-every: 2, initial: false}}
+             pruning: {reconfigure-every: 2}}
             """);
     TrainingPlan sparse =
         started(
@@ -237,7 +237,7 @@ class RunCommandsTest {
             "abandoned",
             """
             {rounds: 90, model: {network: logistic}, agents: {expected: 2, quorum: 2},
-             training: {batch: 4}, pruning: {initial: false},
+             training: {batch: 4},
              evaluation: {every: 30, mode: federated}}
             """);
     cluster.startAgent(patient, "d-0");

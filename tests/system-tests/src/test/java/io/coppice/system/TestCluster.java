@@ -286,7 +286,6 @@ abstract class TestCluster implements AutoCloseable {
             .setJoinedAt(Instant.EPOCH)
             .setSampleCount(samples)
             .setMaxWeight(maxWeight)
-            .setCostProfile(null)
             .setPublicKey(Signatures.encode(keys.getPublic()))
             .build());
     writer.commit();

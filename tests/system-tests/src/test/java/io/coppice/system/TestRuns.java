@@ -7,7 +7,6 @@ import io.coppice.schemas.CostCoefficients;
 import io.coppice.schemas.Encodings;
 import io.coppice.schemas.Evaluation;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.ServerOptimiser;
@@ -94,9 +93,5 @@ final class TestRuns {
         cost.communicationSecondsPerWeight(),
         Arrays.stream(cost.computationSecondsPerWeight()).boxed().toList(),
         null);
-  }
-
-  static InitialPruning initialPruning() {
-    return new InitialPruning(20, 30, 5, 5, 0.0, 0.1, 3, Definitions.NO_DEADLINE);
   }
 }

@@ -151,8 +151,7 @@ final class AuditVerifyCommand extends Subcommand {
               progress.wipe();
               out.println(line(verdict));
             }
-            progress.show(
-                (verdict.round() - run.firstRound() + 1.0) / (last - run.firstRound() + 1.0));
+            progress.show((verdict.round() + 1.0) / (last + 1.0));
           };
       RunVerifier verifier = new RunVerifier(source, run, options, listener);
       model.ifPresent(check -> verifier.onModel(check::offer));
@@ -249,11 +248,9 @@ final class AuditVerifyCommand extends Subcommand {
 
   private void print(
       Verification result, TrainingPlan run, PrivacyGuarantee protection, double seconds) {
-    boolean pruned = run.firstRound() < 0 && result.rounds() > 0;
     out.printf(
-        "%nRecomputed bit for bit: %s%s, %s, %s and %s. Compared: %s.%n",
-        Figures.count(result.rounds() - (pruned ? 1 : 0), "round"),
-        pruned ? " and initial pruning" : "",
+        "%nRecomputed bit for bit: %s, %s, %s and %s. Compared: %s.%n",
+        Figures.count(result.rounds(), "round"),
         Figures.count(result.updates(), "update"),
         Figures.count(result.aggregates(), "aggregate"),
         Figures.count(result.masks(), "mask"),

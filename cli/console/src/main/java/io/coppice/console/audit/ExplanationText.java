@@ -27,8 +27,7 @@ public record ExplanationText(PrintWriter out) {
   private static final int MAX_NAMED = 12;
 
   public void print(Explanation explanation) {
-    String round = explanation.round() < 0 ? "Initial pruning" : "Round " + explanation.round();
-    out.printf("%s of run %s%n%n", round, explanation.run());
+    out.printf("Round %d of run %s%n%n", explanation.round(), explanation.run());
     print(explanation.facts());
     print(explanation.mask());
     if (explanation.decision() != null) {
@@ -104,7 +103,6 @@ public record ExplanationText(PrintWriter out) {
         mask.version(),
         switch (mask.origin()) {
           case INITIAL -> "the run's first one: " + text(mask.recomputation());
-          case INITIAL_PRUNING -> "from initial pruning";
           case RECONFIGURATION -> "decided after round " + (mask.effectiveRound() - 1);
         },
         mask.record());
@@ -121,11 +119,7 @@ public record ExplanationText(PrintWriter out) {
     out.printf(
         "After this round, mask %d was decided (%s).%n%n", decision.version(), decision.record());
     line("checked", "%s", text(decision.recomputation()));
-    if (decision.proposedBy() != null) {
-      line("proposed", "by %s in initial pruning", decision.proposedBy());
-    } else {
-      line("policy", "%s, stopped by %s", policy, decision.stopReason());
-    }
+    line("policy", "%s, stopped by %s", policy, decision.stopReason());
     Map<String, Double> figures = decision.figures();
     if (figures.keySet().equals(Set.of("grown", "dropped", "probes"))) {
       line("grown", "%s stayed", count(figures.get("grown").longValue(), "probe"));

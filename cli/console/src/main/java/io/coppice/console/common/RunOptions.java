@@ -76,7 +76,7 @@ public final class RunOptions implements IModelTransformer {
                 .type(List.class)
                 .auxiliaryTypes(String.class)
                 .description(
-                    "Any other setting, such as pruning.initial=false; see 'coppice run example'.")
+                    "Any other setting, such as training.batch=50; see 'coppice run example'.")
                 .build())
         .addOption(
             OptionSpec.builder(FILE)

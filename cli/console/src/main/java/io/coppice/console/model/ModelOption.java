@@ -149,11 +149,10 @@ final class ModelOption {
   }
 
   private static void checkRound(TrainingPlan run, int round) {
-    int first = run.firstRound() - 1;
-    if (round < first || round > run.lastRound()) {
+    if (round < -1 || round > run.lastRound()) {
       throw UserError.badInput(
-          "--round is %d; run %s has models for %d (the initial model) to %d.",
-          round, run.id(), first, run.lastRound());
+          "--round is %d; run %s has models for -1 (the initial model) to %d.",
+          round, run.id(), run.lastRound());
     }
   }
 

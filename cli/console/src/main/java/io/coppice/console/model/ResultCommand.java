@@ -156,7 +156,7 @@ public final class ResultCommand extends Subcommand {
       out.println(card.needs());
       PrecisionOption.loadingCost(CompactModel.of(card.model())).ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
-      if (model.round() < run.firstRound()) {
+      if (model.round() < 0) {
         out.printf(
             "%s: the evidence for an auditor. It cannot prove this model, because the run did not train it.%n",
             proof);
@@ -270,13 +270,13 @@ public final class ResultCommand extends Subcommand {
     try (KafkaEvidence evidence = new KafkaEvidence(open.log());
         ProgressLine line = new ProgressLine(err, "verifying")) {
       evidence.onProgress(line::println);
-      double rounds = run.lastRound() - run.firstRound() + 1.0;
+      double rounds = run.lastRound() + 1.0;
       RunVerifier verifier =
           new RunVerifier(
               evidence,
               run,
               RunVerifier.Options.all(),
-              verdict -> line.show((verdict.round() - run.firstRound() + 1) / rounds));
+              verdict -> line.show((verdict.round() + 1) / rounds));
       AtomicReference<RunModel> best = new AtomicReference<>();
       verifier.onModel(
           model -> best.updateAndGet(before -> model.round() == bestRound ? model : before));

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 /**
  * Consecutive rounds.
  *
- * @param first at least -1, which is initial pruning
+ * @param first at least -1, which names the evaluation of the starting model
  * @param last at least {@code first}
  */
 public record RoundRange(int first, int last) {
@@ -29,7 +29,7 @@ public record RoundRange(int first, int last) {
       }
     }
     throw UserError.badInput(
-        "--round is %s; it must be a round from -1 (initial pruning) on, or a range such as 10-12.",
+        "--round is %s; it must be a round from -1 (the starting model) on, or a range such as 10-12.",
         text);
   }
 

@@ -1,6 +1,5 @@
 package io.coppice.console.tail;
 
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
@@ -26,7 +25,6 @@ import org.apache.kafka.common.errors.SerializationException;
  */
 record Subject(OptionalInt round, Set<String> agents) {
 
-  private static final int INITIAL_PRUNING = -1;
   private static final Set<String> AGENT_FIELDS = Set.of("agentId", "evaluator");
   private static final String AGENT_LIST = "participants";
 
@@ -61,9 +59,6 @@ record Subject(OptionalInt round, Set<String> agents) {
   private static OptionalInt round(IndexedRecord record) {
     if (record instanceof MaskPublished mask) {
       return OptionalInt.of(mask.getEffectiveRound());
-    }
-    if (record instanceof InitialPruningProgress) {
-      return OptionalInt.of(INITIAL_PRUNING);
     }
     if (FieldText.field(record, "round") instanceof Integer number) {
       return OptionalInt.of(number);

@@ -22,7 +22,7 @@ class RoundRangeTest {
     assertThatThrownBy(() -> RoundRange.parse(text))
         .isInstanceOf(UserError.class)
         .hasMessage(
-            "--round is %s; it must be a round from -1 (initial pruning) on, or a range such as"
+            "--round is %s; it must be a round from -1 (the starting model) on, or a range such as"
                 + " 10-12.",
             text);
   }

@@ -23,7 +23,6 @@ import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.InMemoryRegistry;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.RejectReason;
@@ -91,7 +90,7 @@ class SelectionTest {
         Arguments.of(5, mask(5).build()),
         Arguments.of(5, new CheckpointShard(RUN, 5, 2, 0, 1, 1, floats(1), List.of(0L), digest(1))),
         Arguments.of(5, metric(new RoundEvaluated(5, "evaluator", 1, 0.5, 1.0, 1.0, 0.1, null))),
-        Arguments.of(-1, metric(new InitialPruningProgress("agent-1", 5, 0.5, 5, 0.5, 1.0))),
+        Arguments.of(-1, metric(new RoundEvaluated(-1, "evaluator", 1, 0.5, 1.0, 1.0, 0.1, null))),
         Arguments.of(5, new Tick(RUN, 5)));
   }
 
@@ -134,8 +133,7 @@ class SelectionTest {
         submission(5, "agent-1").build(),
         aggregate(5, "agent-0", "agent-1"),
         metric(new RoundEvaluated(5, "agent-1", 1, 0.5, 1.0, 1.0, 0.1, null)),
-        metric(new AgentRound(5, "agent-1", 1.0, 2L, 3L)),
-        metric(new InitialPruningProgress("agent-1", 5, 0.5, 5, 0.5, 1.0)));
+        metric(new AgentRound(5, "agent-1", 1.0, 2L, 3L)));
   }
 
   @ParameterizedTest

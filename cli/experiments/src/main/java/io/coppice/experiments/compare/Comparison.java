@@ -20,8 +20,6 @@ import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
-import io.coppice.schemas.InitialPruning;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.TrainingRun;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -67,12 +65,8 @@ public final class Comparison {
       Path out,
       List<Double> accuracies) {}
 
-  /**
-   * What other runs take over from the finished PruneFL run.
-   *
-   * @param start how its warm start has ended; empty if it has none
-   */
-  private record Source(double density, Optional<InitialPruningProgress> start) {}
+  /** What other runs take over from the finished PruneFL run. */
+  private record Source(double density) {}
 
   private final Options options;
   private final PrintWriter out;
@@ -164,33 +158,19 @@ public final class Comparison {
   /** The names of all runs, in the order in which they train. */
   private List<String> rivals() {
     Set<String> rivals = new LinkedHashSet<>(policies());
-    if (rivals.contains(SOURCE) && warmStart() != null) {
+    if (rivals.contains(SOURCE) && hasWarmStart()) {
       rivals.addAll(List.of(RunDefinition.NO_PRUNING, WARM));
     }
     return List.copyOf(rivals);
   }
 
-  private InitialPruning warmStart() {
-    return plan(SOURCE, Optional.empty()).definition().getInitialPruning();
+  private boolean hasWarmStart() {
+    return false;
   }
 
   private Plan plan(String rival, Optional<Source> known) {
     if (rival.equals(WARM)) {
-      InitialPruning start = warmStart();
-      return RunPlanner.plan(
-          options
-              .given
-              .withPolicy(RunDefinition.NO_PRUNING)
-              .with(Settings.INITIAL_PRUNING, true)
-              .with(Settings.INITIAL_SAMPLES, start.getSamples())
-              .with(Settings.INITIAL_DEADLINE, start.getDeadlineMillis())
-              .with(
-                  Settings.INITIAL_MAX_ROUNDS,
-                  known
-                      .flatMap(Source::start)
-                      .map(InitialPruningProgress::getLocalRound)
-                      .orElse(start.getMaxRounds())),
-          data.facts());
+      return RunPlanner.plan(options.given.withPolicy(RunDefinition.NO_PRUNING), data.facts());
     }
     double density = known.map(Source::density).orElse(UNKNOWN);
     return RunPlanner.plan(
@@ -245,12 +225,7 @@ public final class Comparison {
         federation.train(view, shares, data.link(), out);
       }
       if (policy.equals(SOURCE)) {
-        source =
-            Optional.of(new Source(view.mask().orElseThrow().density(), view.initialPruning()));
-      }
-      if (policy.equals(WARM)) {
-        warnIfUnlike(
-            view.initialPruning().orElseThrow(), source.flatMap(Source::start).orElseThrow());
+        source = Optional.of(new Source(view.mask().orElseThrow().density()));
       }
       table.add(policy, view);
       write(policy + ".csv", rounds(view));
@@ -258,25 +233,9 @@ public final class Comparison {
     }
   }
 
-  private void warnIfUnlike(InitialPruningProgress own, InitialPruningProgress other) {
-    if (own.getLocalRound() != other.getLocalRound()
-        || !own.getAgentId().equals(other.getAgentId())) {
-      out.println(
-          Diagnostic.warning(
-              "unlike-warm-start",
-              "The warm starts differ: %s trained %d local rounds here, but %s %d for %s. A longer pruning.initial.deadline avoids that.",
-              own.getAgentId(),
-              own.getLocalRound(),
-              other.getAgentId(),
-              other.getLocalRound(),
-              SOURCE));
-    }
-  }
-
   /** The figures of all rounds, with the names of 'demo --report'. */
   private static String rounds(RunView view) {
-    List<ObjectNode> rounds =
-        view.roundsWithWarmStart().stream().map(round -> RunJson.of(view, round)).toList();
+    List<ObjectNode> rounds = view.rounds().stream().map(round -> RunJson.of(view, round)).toList();
     List<String> columns = new ArrayList<>();
     rounds.getLast().fieldNames().forEachRemaining(columns::add); // it is evaluated
     StringBuilder csv = new StringBuilder(String.join(",", columns)).append('\n');

@@ -173,9 +173,6 @@ public record Demo(
     TrainingPlan defined = federation.define(run, plan.weights(run), directory + " holds", "--dir");
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
     SettingsText.summary(defined).forEach(out::println);
-    if (defined.firstRound() < 0) {
-      say("Before round 0, one agent trains the model alone. All scores include this warm start.");
-    }
     if (isDetailed) {
       describePrivacy(defined, data, shares);
       details.printf(

@@ -9,7 +9,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.export.TrainedModel;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.view.MaskSize;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
@@ -24,7 +23,7 @@ import java.util.Optional;
 /**
  * What a run took. Times are in seconds, bytes are the sums over all agents.
  *
- * @param seconds measured, including initial pruning
+ * @param seconds measured, including a warm start
  * @param estimatedSeconds by the cost model, likewise
  * @param firstTraining of an agent in the first rounds
  * @param lastTraining of an agent in the last rounds
@@ -63,7 +62,7 @@ record Summary(
 
   static Summary of(RunView view, TrainedModel model) {
     List<RoundProgress> rounds = view.rounds();
-    List<RoundProgress> all = view.roundsWithWarmStart();
+    List<RoundProgress> all = view.rounds();
     return new Summary(
         all.stream().mapToLong(RoundProgress::bytesUp).sum(),
         all.stream().mapToLong(RoundProgress::bytesDown).sum(),
@@ -141,11 +140,6 @@ record Summary(
       training(details, "training of a round, first", firstTraining);
       training(details, "training of a round, last", lastTraining);
     }
-    view.round(RunDefinition.INITIAL_PRUNING_ROUND)
-        .ifPresent(
-            stage ->
-                details.printf(
-                    "%-28s %14s%n", "initial pruning here", clock(stage.trainSeconds())));
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out) {

@@ -11,7 +11,6 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
-import io.coppice.data.partition.PartitionFile;
 import io.coppice.data.partition.Partitioner;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
@@ -334,14 +333,7 @@ public final class LocalData {
           run.getTraining().getBatchSize(), noun(), train.size());
     }
     Failures.throwIf(link.tooSlowFor(definition), why -> UserError.badInput("--link: " + why));
-    Optional<Dataset> initialPruning =
-        partitioner instanceof PartitionFile file && file.initialPruningIndices().length > 0
-            ? Optional.of(train.subset(file.initialPruningIndices()))
-            : Optional.empty();
-    List<AgentData> agents =
-        split(run).stream()
-            .map(share -> new AgentData(share, Optional.empty(), initialPruning))
-            .toList();
+    List<AgentData> agents = split(run).stream().map(AgentData::of).toList();
     if (definition.hasDifferentialPrivacy()) {
       checkRecords(definition, agents);
     } else if (definition.isPrivate()) {

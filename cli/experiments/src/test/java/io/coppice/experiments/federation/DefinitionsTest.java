@@ -338,7 +338,7 @@ class DefinitionsTest {
     }
     Optional<String> text = setting.text(run);
     if (text.isEmpty()) {
-      boolean isGroup = List.of(Settings.PRIVACY, Settings.INITIAL_PRUNING).contains(setting);
+      boolean isGroup = setting.equals(Settings.PRIVACY);
       return isGroup || setting.type().allowsNone()
           ? given.set(setting + (isGroup ? "=false" : "=none"))
           : given;

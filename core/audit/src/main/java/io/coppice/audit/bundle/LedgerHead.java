@@ -28,8 +28,7 @@ public record LedgerHead(int round, String digest, boolean finished) {
       case RoundClosed closed ->
           new LedgerHead(closed.getRound(), Digests.hex(closed.getDigest()), false);
       case RunFinished end ->
-          new LedgerHead(
-              head == null ? run.firstRound() - 1 : head.round, Digests.hex(end.getDigest()), true);
+          new LedgerHead(head == null ? -1 : head.round, Digests.hex(end.getDigest()), true);
       case null, default -> head;
     };
   }

@@ -15,7 +15,6 @@ import java.util.Map;
 /**
  * The explanation of a round. A {@code record} is a place in the log, such as {@code rounds-3@18}.
  *
- * @param firstRound the run's first round: -1 with initial pruning, otherwise 0
  * @param lastRound the run's last round by its definition
  * @param round the explained round
  * @param mask the mask in force in the round
@@ -26,7 +25,6 @@ public record Explanation(
     String run,
     String network,
     String policy,
-    int firstRound,
     int lastRound,
     int lastClosedRound,
     int round,
@@ -124,8 +122,7 @@ public record Explanation(
   /**
    * A new mask, and why it is as it is.
    *
-   * @param proposedBy the agent that proposed it in initial pruning; null if the policy decided
-   * @param stopReason what ended the decision; null after initial pruning, like the next three
+   * @param stopReason what ended the decision; null if the record lacks it, like the next three
    * @param decrease fraction of each layer's active weights that was offered for removal
    * @param objectiveBefore importance per second of a round under the mask in force; 0 if the
    *     policy has no such objective
@@ -139,7 +136,6 @@ public record Explanation(
    */
   public record PruneFlDecision(
       int version,
-      String proposedBy,
       Recomputation recomputation,
       double densityBefore,
       double densityAfter,

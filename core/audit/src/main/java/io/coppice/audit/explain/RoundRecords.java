@@ -122,7 +122,7 @@ final class RoundRecords {
   }
 
   /** What a contributor submitted; empty if the log does not have it. */
-  Optional<Found<UpdateSubmitted>> submission(Contributor contributor) {
+  private Optional<Found<UpdateSubmitted>> submission(Contributor contributor) {
     return Optional.ofNullable(submissions.get(contributor.getSubmissionDigest()));
   }
 

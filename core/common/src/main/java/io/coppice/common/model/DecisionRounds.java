@@ -11,9 +11,6 @@ import static io.coppice.common.Preconditions.checkArgument;
  */
 public record DecisionRounds(int first, int every, int last) {
 
-  /** The most SGD steps in a local round of initial pruning. */
-  public static final int INITIAL_STEPS = 10;
-
   /** No round at all. */
   public static final DecisionRounds NONE = new DecisionRounds(0, 1, -1);
 

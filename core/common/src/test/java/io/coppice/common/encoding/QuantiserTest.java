@@ -3,7 +3,6 @@ package io.coppice.common.encoding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -18,27 +17,6 @@ class QuantiserTest {
     float[] twoGroups = new float[257];
     twoGroups[256] = 127;
     assertThat(hex(twoGroups)).isEqualTo("000000000000803f" + "00".repeat(256) + "7f");
-  }
-
-  @Test
-  void zerosCostOneBitEach() {
-    float[] values = new float[1 + 250];
-    values[1] = 127;
-    values[250] = -3;
-    ByteBuffer bytes = Encoding.INT8.encodeSparse(values, 1, 250);
-    assertThat(HexFormat.of().formatHex(bytes.array()))
-        .isEqualTo("0000803f" + "01" + "00".repeat(30) + "02" + "7ffd");
-    float[] read = new float[values.length];
-    Encoding.INT8.decode(bytes, read, 1, 250);
-    assertThat(read).isEqualTo(values);
-  }
-
-  /** Nine values: no bitmap, a code too few, a code too many, and a bit past the end. */
-  @ParameterizedTest
-  @ValueSource(strings = {"", "03007f", "01007f7f", "00027f"})
-  void bitmapMustFitItsCodes(String hex) {
-    assertThat(Encoding.INT8.fault(ByteBuffer.wrap(HexFormat.of().parseHex("0000803f" + hex)), 9))
-        .isPresent();
   }
 
   @Test

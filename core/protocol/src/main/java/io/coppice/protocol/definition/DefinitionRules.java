@@ -11,7 +11,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Encodings;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
@@ -103,7 +102,7 @@ public final class DefinitionRules {
             && (updates.getLastLengths().isEmpty() || run.preciseValues() == 0)
             && updates.getValidationValues() >= 0
             && updates.getValidationValues() <= RunDefinition.MAX_PARAMETERS
-            && run.maxWeight(0) >= 1
+            && run.maxWeight() >= 1
             && run.harmlessNorm(0) >= 0
             && run.sensitivity(0) > 0,
         "algorithm",
@@ -113,11 +112,11 @@ public final class DefinitionRules {
         "privacy.epsilon",
         "Algorithm %s does not limit what one person adds, so it cannot have privacy.epsilon.",
         definition.getAlgorithm());
-    boolean hasOnlyDeltas = !run.uploadsIn(run.decisions().first()) && run.firstRound() == 0;
+    boolean hasOnlyDeltas = !run.uploadsIn(run.decisions().first());
     problems.expect(
         hasOnlyDeltas || !(run.hasDifferentialPrivacy() || run.hasExactSums()),
         "pruning.policy",
-        "With privacy.epsilon or exact sums, a run has neither uploads nor initial pruning.");
+        "With privacy.epsilon or exact sums, a run has no uploads of importance.");
     LocalTraining training = definition.getTraining();
     problems.expect(
         !training.getClip()
@@ -149,11 +148,6 @@ public final class DefinitionRules {
     among(
         "encoding.importance", encoding.getImportance(), FLOAT32, BFLOAT16, UFLOAT8, INT32, INT64);
     among("encoding.aggregate", encoding.getAggregate(), FLOAT32, BFLOAT16, INT64);
-    InitialPruning initial = run.getInitialPruning();
-    if (initial != null) {
-      positive("pruning.initial.samples", initial.getSamples());
-      within("pruning.initial.deadline", initial.getDeadlineMillis(), 1, MAX_MILLIS);
-    }
     Privacy privacy = run.getPrivacy();
     if (privacy != null) {
       within("privacy.quorum", privacy.getQuorum(), MIN_PARTNERS, Integer.MAX_VALUE);

@@ -29,11 +29,6 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
     partners(privacy);
     vouchers(privacy);
 
-    problems.expect(
-        run.getInitialPruning() == null,
-        "pruning.initial",
-        "In a private run no agent can prune the model alone, because its mask would reveal"
-            + " something about its data; leave pruning.initial out.");
     // With a second sum about the same gradients, an update withstands one colluder fewer.
     problems.expect(
         RunDefinition.upload(run) == DecisionUpload.NOTHING,

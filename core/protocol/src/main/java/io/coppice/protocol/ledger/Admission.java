@@ -3,14 +3,12 @@ package io.coppice.protocol.ledger;
 import static io.coppice.protocol.Fault.fault;
 
 import io.coppice.protocol.Fault;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.UpdateShape;
 import io.coppice.protocol.privacy.Blinder;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.ShardDigest;
@@ -36,7 +34,6 @@ public final class Admission {
 
   /**
    * @param mask the round's mask; its bitmaps are not read
-   * @param round -1 for initial pruning
    */
   public Admission(RunDefinition run, MaskPublished mask, int round) {
     this.run = run;
@@ -65,7 +62,6 @@ public final class Admission {
         .or(() -> blinding(submission))
         .or(() -> basis(submission))
         .or(() -> shards(submission.getShards()))
-        .or(() -> proposedMask(submission.getProposedMask()))
         .or(
             () ->
                 FleetCost.fault(run, run.statesCostIn(round), submission.getCostProfile())
@@ -79,7 +75,7 @@ public final class Admission {
    */
   private Optional<Fault> weight(UpdateSubmitted submission, long maxWeight) {
     long weight = submission.getWeight();
-    long limit = run.maxWeight(round);
+    long limit = run.maxWeight();
     if (run.isPrivate()) {
       // The declared maxWeight is ignored, because an agent may change it during the unblinding.
       long due = run.keepers().contains(submission.getAgentId()) ? 1 : limit;
@@ -91,7 +87,7 @@ public final class Admission {
               due,
               weight);
     }
-    long most = RunDefinition.isInitialPruning(round) ? limit : Math.min(maxWeight, limit);
+    long most = Math.min(maxWeight, limit);
     return weight >= 1 && weight <= most
         ? Optional.empty()
         : fault(
@@ -204,24 +200,6 @@ public final class Admission {
       }
     }
     return Optional.empty();
-  }
-
-  private Optional<Fault> proposedMask(List<LayerMask> proposed) {
-    if ((proposed != null) != (round < 0)) {
-      return fault(
-          RejectReason.MALFORMED,
-          "An update must propose a mask in initial pruning, and only there.");
-    }
-    if (proposed == null) {
-      return Optional.empty();
-    }
-    try {
-      return LogTensors.fromLog(run.layout(), proposed).density() < 1 && run.prunesNothing()
-          ? fault(RejectReason.MALFORMED, "The run prunes nothing, but the proposed mask does.")
-          : Optional.empty();
-    } catch (IllegalArgumentException e) {
-      return fault(RejectReason.MALFORMED, "The proposed mask does not fit: %s", e.getMessage());
-    }
   }
 
   /**

@@ -36,8 +36,8 @@ public final class AgentDuty {
 
   private void take(RoundOpened opened) {
     boolean isNamed = opened.getParticipants().contains(agentId);
-    // The coordinator has forgotten or rejected what the agent sent before such an opening.
-    if (RunDefinition.isInitialPruning(opened.getRound()) || (isNamed && run.hasShortLedger())) {
+    // The coordinator has rejected what the agent sent before such an opening.
+    if (isNamed && run.hasShortLedger()) {
       askedRound = NEVER;
       answeredRound = NEVER;
       sentRound = NEVER;

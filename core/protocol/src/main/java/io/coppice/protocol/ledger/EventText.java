@@ -2,7 +2,6 @@ package io.coppice.protocol.ledger;
 
 import static io.coppice.common.Figures.count;
 
-import io.coppice.common.Figures;
 import io.coppice.common.PlainText;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.RoundClosed;
@@ -75,8 +74,7 @@ public final class EventText {
   }
 
   private static String name(int round) {
-    String name = Figures.round(round);
-    return Character.toUpperCase(name.charAt(0)) + name.substring(1);
+    return "Round " + round;
   }
 
   /**

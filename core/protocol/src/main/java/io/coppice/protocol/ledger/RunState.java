@@ -36,7 +36,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -150,7 +149,7 @@ public final class RunState {
   public static RunProgress initial() {
     return RunProgress.newBuilder()
         .setPhase(Phase.DEFINED)
-        .setRound(RunDefinition.INITIAL_PRUNING_ROUND)
+        .setRound(-1)
         .setMaskVersion(0)
         .setImportance(false)
         .setJoined(0)
@@ -175,10 +174,7 @@ public final class RunState {
     return progress.getPhase();
   }
 
-  /**
-   * The open round, or else the last closed one. {@link RunDefinition#INITIAL_PRUNING_ROUND} before
-   * the first.
-   */
+  /** The open round, or else the last closed one; -1 before round 0 opens. */
   public int round() {
     return progress.getRound();
   }
@@ -223,20 +219,18 @@ public final class RunState {
     return progress.getVoidRounds() >= MAX_VOID_ROUNDS;
   }
 
-  /** The round that was closed last; {@code firstRound() - 1} if no round has closed. */
+  /** The round that was closed last; -1 if no round has closed. */
   public int lastClosedRound() {
     return switch (phase()) {
-      case DEFINED, STARTING -> run.firstRound() - 1;
+      case DEFINED, STARTING -> -1;
       case ROUND_OPEN, UNBLINDING -> round() - 1;
       case WAITING_FOR_MASK, FINISHING, FINISHED -> round();
     };
   }
 
-  /**
-   * The number of closed rounds, not counting initial pruning. A run that ends with 0 has no model.
-   */
+  /** The number of closed rounds. A run that ends with 0 has no model. */
   public int closedRounds() {
-    return Math.max(0, lastClosedRound() + 1);
+    return lastClosedRound() + 1;
   }
 
   /** The run's last round. An early end makes it an earlier one than the definition says. */
@@ -521,8 +515,7 @@ public final class RunState {
         isShort || opened.getHighestRank() == null,
         "highestRank",
         "Only a short ledger asks agents by their rank.");
-    boolean initial = RunDefinition.isInitialPruning(due);
-    if (!again || initial) {
+    if (!again) {
       progress.setOpenedAt(opened.getOpenedAt().toEpochMilli());
       participants.clear();
       progress.setAdmitted(0);
@@ -539,7 +532,6 @@ public final class RunState {
     progress.setMaskVersion(opened.getMaskVersion());
     progress.setImportance(opened.getImportance());
     progress.setParticipants(participants.size());
-    progress.setAsked(initial && !isShort ? participants.firstKey() : null);
     progress.setDeadlineAt(opened.getDeadlineAt().toEpochMilli());
     progress.setDue(false);
   }
@@ -956,9 +948,7 @@ public final class RunState {
 
   /** Updates that the open round needs to close. */
   public int quorum() {
-    return RunDefinition.isInitialPruning(round())
-        ? 1
-        : run.definition().getParticipation().getQuorum();
+    return run.definition().getParticipation().getQuorum();
   }
 
   /**
@@ -987,13 +977,11 @@ public final class RunState {
       return Optional.empty();
     }
     int round = lastClosedRound() + 1;
-    boolean initial = RunDefinition.isInitialPruning(round);
-    List<String> asked = initial ? List.of(pruningTurns().getFirst()) : participantsOf(round);
-    if (asked.isEmpty() || (again && !initial && asked.size() == participants.size())) {
+    List<String> asked = participantsOf(round);
+    if (asked.isEmpty() || (again && asked.size() == participants.size())) {
       isNobodyLeftToAsk = true;
       return Optional.empty();
     }
-    long deadlineMillis = RunDefinition.deadlineMillis(run.definition(), round);
     return Optional.of(
         new RoundOpened(
             round,
@@ -1001,26 +989,9 @@ public final class RunState {
             run.uploadsIn(round),
             asked,
             at,
-            at.plusMillis(deadlineMillis),
+            at.plusMillis(run.deadlineMillis()),
             absentKeepers(),
             null));
-  }
-
-  /**
-   * The order in which agents are asked for initial pruning. Agents with more samples come first,
-   * because their models suit the others best. The agent that was asked last comes last.
-   */
-  public List<String> pruningTurns() {
-    Comparator<String> order =
-        Comparator.<String>comparingInt(agentId -> -agents.get(agentId).getSampleCount())
-            .thenComparing(Comparator.naturalOrder());
-    String before = progress.getAsked();
-    Comparator<String> hadTurn =
-        Comparator.comparing(id -> before != null && order.compare(id, before) <= 0);
-    return agents.keySet().stream()
-        .filter(id -> !isExcluded(id))
-        .sorted(hadTurn.thenComparing(order))
-        .toList();
   }
 
   /** Agents that a round may ask. */

@@ -54,9 +54,6 @@ public final class ShortLedger {
   }
 
   private static RoundOpened shortened(RunState before, RoundOpened opened) {
-    if (RunDefinition.isInitialPruning(opened.getRound())) {
-      return opened; // initial pruning names only one agent
-    }
     List<String> asked = opened.getParticipants();
     RoundOpened copy = shallowCopy(opened, new RoundOpened());
     if (before.phase() == Phase.ROUND_OPEN) {

@@ -13,7 +13,6 @@ import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MaskPublished;
@@ -70,7 +69,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     if (shard.getShard() < 0
         || shard.getShard() >= shard.getShards()
         || (delta ? shard.getShards() > shards : shard.getShards() != shards)
-        || shard.getRound() < run.firstRound()
+        || shard.getRound() < 0
         || shard.getRound() > run.lastRound()) {
       throw malformed(
           "The run has no round %d with a shard %d of %d.",
@@ -113,7 +112,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
    */
   private void checkSender(String agentId, int round) throws UnfitRecordException {
     throwIf(Fault.ofName("Agent id", agentId));
-    if (round < RunDefinition.INITIAL_PRUNING_ROUND || round > run.lastRound()) {
+    if (round < 0 || round > run.lastRound()) {
       throw malformed("The run has no round %d, which a record of agent %s names.", round, agentId);
     }
   }
@@ -123,18 +122,11 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     switch (metric.getEvent()) {
       case AgentRound report -> checkSender(report.getAgentId(), report.getRound());
       case AgentAbsent absent -> throwIf(Fault.ofName("Agent id", absent.getAgentId()));
-      case InitialPruningProgress progress -> {
-        throwIf(Fault.ofName("Agent id", progress.getAgentId()));
-        if (progress.getEstimatedSeconds() < 0
-            || !Double.isFinite(progress.getEstimatedSeconds())) {
-          throw malformed("%s is not a time.", progress.getEstimatedSeconds());
-        }
-      }
       default -> {}
     }
     if (metric.getEvent() instanceof RoundEvaluated evaluated
         && (evaluated.getSamples() < 1
-            || evaluated.getRound() < RunDefinition.INITIAL_PRUNING_ROUND
+            || evaluated.getRound() < -1 // the starting model
             || evaluated.getRound() > run.lastRound())) {
       throw malformed(
           "An evaluation after round %d on %d samples is not possible in this run.",

@@ -19,7 +19,6 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.ContributorsNamed;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.KeeperAccepted;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.LedgerEntry;
@@ -316,22 +315,6 @@ class RunStateTest {
     assertThat(run.participants()).containsOnlyKeys("a", "b", "c");
   }
 
-  @Test
-  void initialPruningAsksOneAgentAfterTheOtherBySamples() {
-    define(definition().setInitialPruning(new InitialPruning(20, 5, 1, 1, 0.0, 0.1, 5, 60_000L)));
-    join("a", "b");
-    apply(new AgentAccepted("c", key("c"), 101, 100L, OPENED));
-    for (String asked : List.of("c", "a", "b", "c")) {
-      open();
-      assertThat(run.round()).isEqualTo(RunDefinition.INITIAL_PRUNING_ROUND);
-      assertThat(run.participants()).containsOnlyKeys(asked);
-    }
-    close("c");
-    open();
-    assertThat(run.round()).isZero();
-    assertThat(run.participants()).containsOnlyKeys("a", "b", "c");
-  }
-
   // Stopping
 
   @Test
@@ -366,14 +349,6 @@ class RunStateTest {
     assertThat(run.opening(OPENED).orElseThrow().getParticipants()).containsExactly("b", "c");
     exclude("a", true);
     assertThat(run.opening(OPENED).orElseThrow().getParticipants()).containsExactly("a", "b", "c");
-  }
-
-  @Test
-  void initialPruningPassesOverExcludedAgents() {
-    define(definition().setInitialPruning(new InitialPruning(20, 5, 1, 1, 0.0, 0.1, 5, 60_000L)));
-    join("a", "b", "c");
-    exclude("a", false);
-    assertThat(run.opening(OPENED).orElseThrow().getParticipants()).containsExactly("b");
   }
 
   @Test

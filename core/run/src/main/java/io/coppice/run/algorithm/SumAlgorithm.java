@@ -161,8 +161,7 @@ public abstract class SumAlgorithm implements Algorithm {
         "Algorithm %s needs int64; leave the encodings out.",
         name());
     boolean prunes =
-        run.firstRound() < 0
-            || IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
+        IntStream.range(0, rounds).anyMatch(run::newMaskAfter)
             || !run.prunesNothing()
             || run.fleetQuantile().isPresent();
     boolean trains =

@@ -21,8 +21,6 @@ import java.nio.ByteBuffer;
  *     by the server's learning rate. A dropped round has no mean, so this holds the active
  *     parameters themselves
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
- * @param proposed the mask that initial pruning proposes; null in other rounds, or without {@link
- *     FoldDetail#DECISIONS}
  * @param cost the speeds that the contributors have measured, for the next mask decision; null if
  *     there are none, or without {@link FoldDetail#DECISIONS}
  * @param deltas digest of the round's deltas, as agents sign it
@@ -38,7 +36,6 @@ public record FoldedRound(
     float[] after,
     float[] delta,
     float[] upload,
-    Mask proposed,
     MeasuredCost cost,
     ByteBuffer deltas,
     long[] sum,
@@ -59,8 +56,7 @@ public record FoldedRound(
 
   /** A copy in which all vectors are null, so that {@link #isSkipped} means nothing. */
   FoldedRound withoutVectors() {
-    return new FoldedRound(
-        closed, mask, null, null, null, null, proposed, cost, deltas, null, norms);
+    return new FoldedRound(closed, mask, null, null, null, null, cost, deltas, null, norms);
   }
 
   /** This round as the input of a mask decision. */

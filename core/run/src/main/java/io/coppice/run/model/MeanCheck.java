@@ -123,7 +123,7 @@ public record MeanCheck(
    *     takes the run's number of steps
    */
   public MeanCheck withUpdate(TrainingPlan run, ClientUpdate update, Mask mask, OptionalInt epoch) {
-    if (!judges(run) || update.round() < 0 || update.round() >= run.trainingRounds()) {
+    if (!judges(run) || update.round() >= run.trainingRounds()) {
       return this;
     }
     Norms norms = Norms.ofUpdate(update.values().floats(), mask);

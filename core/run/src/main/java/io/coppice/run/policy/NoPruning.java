@@ -33,14 +33,10 @@ public final class NoPruning implements MaskPolicy {
         : "The network is not pruned.";
   }
 
-  /**
-   * Allows a warm start, in which one agent trains alone before round 0. Here it prunes nothing,
-   * and only makes a comparison with PruneFL fair. A sparse start gives a fixed sparse mask, the
-   * rival of {@link Probing}.
-   */
+  /** A sparse start gives a fixed sparse mask, the rival of {@link Probing}. */
   @Override
   public List<Setting<?>> settings() {
-    return List.of(Settings.INITIAL_PRUNING, Settings.START_DENSITY);
+    return List.of(Settings.START_DENSITY);
   }
 
   @Override

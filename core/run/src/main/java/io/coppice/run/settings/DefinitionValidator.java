@@ -17,7 +17,6 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.DecisionSchedule;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.ServerOptimiser;
@@ -60,7 +59,6 @@ public final class DefinitionValidator {
     if (rules.problems.isEmpty()) {
       DefinitionRules.checkSettings(run, rules::expectByKey);
       rules.serverOptimiser();
-      rules.initialPruning();
       rules.uploads();
       rules.target();
       rules.measuring();
@@ -212,28 +210,6 @@ public final class DefinitionValidator {
         "training.server-momentum needs training.server-optimiser momentum; leave it out.");
   }
 
-  private void initialPruning() {
-    InitialPruning initial = run.getInitialPruning();
-    int batch = run.getTraining().getBatchSize();
-    expect(
-        initial == null || initial.getSamples() % batch == 0,
-        Settings.INITIAL_SAMPLES,
-        "pruning.initial.samples is %s; it must be a multiple of training.batch, %d.",
-        initial == null ? "" : initial.getSamples(),
-        batch);
-    expect(
-        initial == null
-            || (initial.getEvaluateEvery() >= 1
-                && initial.getStableDecisions() >= 1
-                && initial.getStartAccuracy() >= 0
-                && initial.getStartAccuracy() <= 1
-                && initial.getStableTolerance() >= 0
-                && Double.isFinite(initial.getStableTolerance())),
-        Settings.INITIAL_PRUNING,
-        "pruning.initial has a value out of range: %s.",
-        initial);
-  }
-
   private void uploads() {
     DecisionSchedule decisions = run.getPruning().getDecisions();
     boolean gathers = decisions != null && decisions.getUpload() != NOTHING;
@@ -278,11 +254,6 @@ public final class DefinitionValidator {
           "model.classes is %d; it must be at most %d.",
           classes,
           MAX_CLASSES);
-      expect(
-          run.getInitialPruning() == null || ImportedNetwork.density(run) == 1,
-          Settings.INITIAL_PRUNING,
-          "Initial pruning starts with all weights, but model.file is pruned already; leave"
-              + " pruning.initial out.");
     } catch (IllegalArgumentException e) {
       problems.add(new Problem(Settings.INPUT, "model: " + e.getMessage()));
     }
@@ -317,11 +288,6 @@ public final class DefinitionValidator {
         hasTarget
             ? "With data.target the loss is squared-error; leave model.loss out."
             : "squared-error is for numbers (data.target); choose softmax or bce.");
-    expect(
-        !hasTarget || run.getInitialPruning() == null,
-        Settings.INITIAL_PRUNING,
-        "Initial pruning waits for an accuracy, and predicted numbers have none; leave"
-            + " pruning.initial out.");
     expect(
         !run.getTraining().getClassWeights() || (data != null && !data.getShares().isEmpty()),
         Settings.CLASS_WEIGHTS,

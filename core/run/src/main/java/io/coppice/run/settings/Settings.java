@@ -20,7 +20,6 @@ import io.coppice.run.SettingType;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.ImportanceRounds;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.Participation;
@@ -569,56 +568,6 @@ public final class Settings {
           ImportanceRounds.LAST_ROUND,
           "Rounds whose gradients a decision of prunefl uses in an open run");
 
-  public static final Setting<Boolean> INITIAL_PRUNING =
-      add(
-          Setting.optional(
-                  "pruning.initial",
-                  group(Settings::initialPruning),
-                  "true with prunefl in an open run, but not with data.target, or a pruned or .npz model",
-                  "Whether one agent trains and prunes the model before round 0; with policy none it only trains")
-              .in("initialPruning")
-              .otherwise(_ -> false));
-
-  public static final Setting<Integer> INITIAL_SAMPLES =
-      add(
-          Setting.optional(
-                  "pruning.initial.samples",
-                  atLeast(1),
-                  "100 batches",
-                  "Number of samples that it trains on")
-              .in("initialPruning.samples")
-              .otherwise(
-                  run ->
-                      Math.clamp(100L * run.getTraining().getBatchSize(), 1, Integer.MAX_VALUE)));
-
-  public static final Setting<Integer> INITIAL_MAX_ROUNDS =
-      add(
-          Setting.of(
-                  "pruning.initial.max-rounds",
-                  atLeast(1),
-                  200,
-                  "Maximum number of local rounds, of ten steps each")
-              .in("initialPruning.maxRounds"));
-
-  public static final Setting<Integer> INITIAL_DECIDE_EVERY =
-      add(
-          Setting.optional(
-                  "pruning.initial.decide-every",
-                  atLeast(1),
-                  "pruning.reconfigure-every; at most 5 with over a million weights",
-                  "Local rounds between two decisions")
-              .in("initialPruning.decideEvery")
-              .otherwise(Settings::decideEvery));
-
-  public static final Setting<Long> INITIAL_DEADLINE =
-      add(
-          Setting.of(
-                  "pruning.initial.deadline",
-                  duration(),
-                  60 * MINUTE_MILLIS,
-                  "Another agent is asked after this time")
-              .in("initialPruning.deadlineMillis"));
-
   public static final Setting<String> COST =
       add(
           Setting.of(
@@ -808,16 +757,6 @@ public final class Settings {
     return Math.round(decay * 1e6) / 1e6;
   }
 
-  /**
-   * Initial pruning decides more often in a large network, so that it ends sooner. Its steps are
-   * slow, and all other agents wait for it.
-   */
-  private static int decideEvery(TrainingRun run) {
-    int every = run.getPruning().getReconfigureEvery();
-    boolean isLarge = has(run, network -> network.layout().prunableSize() > 1_000_000);
-    return isLarge ? Math.min(every, 5) : every;
-  }
-
   private static <T> Setting<T> addFixed(
       String key, SettingType<T> type, T byDefault, String about) {
     return add(Setting.of(key, type, byDefault, about));
@@ -840,19 +779,6 @@ public final class Settings {
   private static <T> Setting<T> add(Setting<T> setting) {
     DECLARED.add(setting);
     return setting;
-  }
-
-  /**
-   * The defaults of initial pruning. It starts to prune once the accuracy clearly beats guessing,
-   * and ends after five decisions that change the density by at most a tenth.
-   */
-  private static InitialPruning initialPruning(TrainingRun run) {
-    InitialPruning initial = new InitialPruning();
-    initial.setEvaluateEvery(run.getEvaluation().getEvery());
-    initial.setStartAccuracy(Math.min(1, 1.5 / run.getArchitecture().getClasses()));
-    initial.setStableTolerance(0.1);
-    initial.setStableDecisions(5);
-    return initial;
   }
 
   /** The type of a switch that adds a whole group of settings to a definition, or removes it. */

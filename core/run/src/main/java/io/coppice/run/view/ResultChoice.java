@@ -245,7 +245,6 @@ public final class ResultChoice {
    */
   Optional<MetricsSummary> comparableStart() {
     return view.firstVerdict()
-        .filter(_ -> run.firstRound() == 0)
         .filter(
             _ ->
                 view.firstMask()

@@ -5,7 +5,7 @@ import java.util.Optional;
 /**
  * Figures of a closed round.
  *
- * @param round -1 for initial pruning
+ * @param round from 0
  * @param contributors number of admitted updates
  * @param rejected number of rejected updates
  * @param verdict the evaluation of the model after the round; empty if there is none yet

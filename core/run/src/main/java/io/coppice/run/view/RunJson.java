@@ -89,15 +89,6 @@ public final class RunJson {
     run.finished().ifPresent(end -> node.put("finishedAt", end.getFinishedAt().toString()));
     open.ifPresent(round -> node.set("openRound", of(round)));
     node.put("next", RunStatus.of(run, open.or(run::answers)).next());
-    run.initialPruning()
-        .ifPresent(
-            progress ->
-                node.putObject("initialPruning")
-                    .put("agent", progress.getAgentId())
-                    .put("localRound", progress.getLocalRound())
-                    .put("trainAccuracy", progress.getTrainAccuracy())
-                    .put("decisions", progress.getDecisions())
-                    .put("density", progress.getDensity()));
     ArrayNode absent = node.putArray("absent");
     run.absent().forEach(agent -> absent.add(agent.getAgentId() + " " + Absence.text(agent)));
     ObjectNode rejections = node.putObject("rejections");

@@ -11,7 +11,6 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.EarlierRound;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.Participation;
 import java.time.Duration;
 import java.time.Instant;
@@ -112,20 +111,7 @@ public record RunStatus(
     if (run.isUnblinding() && isSlow(run)) {
       return "waits for its keepers to unblind round " + round;
     }
-    return round >= 0
-        ? (run.run().algorithm().trainsNetwork() ? "trains round " : "sums round ") + round
-        : (run.run().prunesNothing() ? "trains" : "prunes")
-            + " its first model"
-            + run.initialPruning().map(RunStatus::text).orElse("");
-  }
-
-  private static String text(InitialPruningProgress progress) {
-    return ": %s, local round %d, training accuracy %s, density %s"
-        .formatted(
-            progress.getAgentId(),
-            progress.getLocalRound(),
-            Figures.decimals(progress.getTrainAccuracy(), 3),
-            Figures.decimals(progress.getDensity(), 4));
+    return (run.run().algorithm().trainsNetwork() ? "trains round " : "sums round ") + round;
   }
 
   private static SortedMap<String, String> missing(RunView run) {

@@ -5,7 +5,6 @@ import io.coppice.common.model.Mask;
 import io.coppice.learning.export.CompactModel;
 import io.coppice.protocol.Fault;
 import io.coppice.protocol.LogTensors;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.Participant;
 import io.coppice.protocol.ledger.Phase;
@@ -31,7 +30,6 @@ import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContributorsNamed;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LinkProbe;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
@@ -142,9 +140,6 @@ public final class RunView implements AutoCloseable {
 
   /** The newest mask; null unless the run prunes to a size limit. */
   private MaskPublished newestCut;
-
-  private final Map<String, InitialPruningProgress> initialPruning = new HashMap<>();
-  private String pruner;
 
   /**
    * @param at the broker's timestamp of the statement, in epoch milliseconds
@@ -323,9 +318,6 @@ public final class RunView implements AutoCloseable {
     switch (event) {
       case LedgerEvent.Opened(var round) -> {
         opened = round;
-        if (RunDefinition.isInitialPruning(round.getRound())) {
-          pruner = round.getParticipants().getFirst();
-        }
         slow.take(round);
         submissions.removeIf(submission -> submission.getRound() < round.getRound());
         newestRejections.removeIf(rejected -> rejected.getRound() < round.getRound());
@@ -405,7 +397,6 @@ public final class RunView implements AutoCloseable {
         round.bytesUp += event.getBytesUp();
         round.bytesDown += event.getBytesDown();
       }
-      case InitialPruningProgress event -> initialPruning.put(event.getAgentId(), event);
       case AgentAbsent event -> {
         if (Absence.isGenuine(run, event)) {
           absent.put(event.getAgentId(), new Absent(event, at));
@@ -755,20 +746,7 @@ public final class RunView implements AutoCloseable {
 
   /** The last closed round; -1 before round 0 has closed. */
   public int lastClosedRound() {
-    return Math.max(-1, records.state().lastClosedRound());
-  }
-
-  /**
-   * Estimates the seconds of initial pruning: its steps, and one transfer of the remaining weights.
-   */
-  private double warmStartSeconds(MaskSize after) {
-    return initialPruning().map(InitialPruningProgress::getEstimatedSeconds).orElse(0.0)
-        + cost.communicationSecondsPerWeight() * IntStream.of(after.keptPerLayer()).sum();
-  }
-
-  /** Progress of the agent that was asked last for initial pruning; empty if there is none. */
-  public Optional<InitialPruningProgress> initialPruning() {
-    return Optional.ofNullable(initialPruning.get(pruner));
+    return records.state().lastClosedRound();
   }
 
   /**
@@ -793,8 +771,7 @@ public final class RunView implements AutoCloseable {
    * weights has one.
    */
   public Optional<MetricsSummary> firstVerdict() {
-    return Optional.ofNullable(rounds.get(RunDefinition.INITIAL_PRUNING_ROUND))
-        .flatMap(this::verdict);
+    return Optional.ofNullable(rounds.get(-1)).flatMap(this::verdict);
   }
 
   /** The newest evaluation; empty before the first. */
@@ -809,16 +786,13 @@ public final class RunView implements AutoCloseable {
         .map(evaluated -> new MetricsSummary(run, evaluated));
   }
 
-  /**
-   * A closed round, or initial pruning as {@link RunDefinition#INITIAL_PRUNING_ROUND}. Empty while
-   * the round is open or its next mask is missing.
-   */
+  /** A closed round. Empty while the round is open or its next mask is missing. */
   public Optional<RoundProgress> round(int number) {
     Round round = rounds.get(number);
     Map.Entry<Integer, MaskSize> after = masks.floorEntry(number + 1);
     if (round == null
         || number > records.state().lastClosedRound()
-        || number < run.firstRound()
+        || number < 0
         || after == null
         || (run.newMaskAfter(number) && after.getKey() != number + 1)) {
       return Optional.empty();
@@ -834,7 +808,7 @@ public final class RunView implements AutoCloseable {
             round.bytesUp,
             round.bytesDown,
             clock.seconds(number),
-            number < 0 ? warmStartSeconds(mask) : cost.roundSeconds(mask.keptPerLayer()),
+            cost.roundSeconds(mask.keptPerLayer()),
             round.trainSeconds / Math.max(1, round.reports)));
   }
 
@@ -846,7 +820,7 @@ public final class RunView implements AutoCloseable {
   /** The newest closed round whose figures are complete. */
   public Optional<RoundProgress> newestClosedRound() {
     int last = lastClosedRound();
-    return round(last).or(() -> round(last - 1)).filter(round -> round.round() >= 0);
+    return round(last).or(() -> round(last - 1));
   }
 
   /** The run whose model this one continues from; empty if there is none, or the log lacks it. */
@@ -897,12 +871,6 @@ public final class RunView implements AutoCloseable {
   /** The mask that a closed round was trained with. */
   MaskSize maskIn(int round) {
     return masks.floorEntry(round).getValue();
-  }
-
-  /** Like {@link #rounds}, but begins with initial pruning if the run has it. */
-  public List<RoundProgress> roundsWithWarmStart() {
-    return Stream.concat(round(RunDefinition.INITIAL_PRUNING_ROUND).stream(), rounds().stream())
-        .toList();
   }
 
   /** All closed rounds from 0, in order. */

@@ -53,9 +53,7 @@ final class SlowAgents {
   }
 
   void take(AgentRound report, long at) {
-    if (report.getRound() >= 0) {
-      answers.put(report.getAgentId(), new Answer(report.getRound(), at));
-    }
+    answers.put(report.getAgentId(), new Answer(report.getRound(), at));
   }
 
   /**
@@ -70,7 +68,7 @@ final class SlowAgents {
           Math.min(
               agent.getMaxWeight(), bySamples ? agent.getSampleCount() : run.samplesPerRound());
       shortened.remove(one.getAgentId());
-      if (closed.getRound() >= 0 && one.getWeight() < full) {
+      if (one.getWeight() < full) {
         shortenedUpdates++;
         long percent = 100 * one.getWeight() / full;
         shortened.put(

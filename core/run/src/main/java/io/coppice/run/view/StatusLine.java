@@ -55,12 +55,12 @@ public record StatusLine(String label, String text) {
   }
 
   private static String text(MaskSize mask) {
-    return "density %s, %s of %s parameters active, since %s"
+    return "density %s, %s of %s parameters active, since round %d"
         .formatted(
             decimals(mask.density(), 4),
             count(mask.activeParameters()),
             count(mask.layout().size()),
-            mask.effectiveRound() < 0 ? "the start" : "round " + mask.effectiveRound());
+            mask.effectiveRound());
   }
 
   private static void add(MetricsSummary verdict, List<StatusLine> lines) {

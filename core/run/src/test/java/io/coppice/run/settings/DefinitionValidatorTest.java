@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.run.Problem;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.Loss;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.Signatures;
@@ -83,9 +82,6 @@ class DefinitionValidatorTest {
     refuses("data.target.deviation", run -> number(run).getData().setTargetDeviation(null));
     refuses("data.target.deviation", run -> number(run).getData().setTargetDeviation(0.0));
     refuses("data.classes", run -> number(run).getData().setClasses(List.of("a")));
-    refuses(
-        "pruning.initial",
-        run -> number(run).setInitialPruning(new InitialPruning(20, 5, 1, 1, 0.1, 0.1, 5, 1000L)));
     TrainingRun.Builder valid = number(Definitions.run("run"));
     assertThat(DefinitionValidator.problems(valid.build())).isEmpty();
   }

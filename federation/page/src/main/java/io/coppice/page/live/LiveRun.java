@@ -175,9 +175,6 @@ final class LiveRun {
       char fate = round.attendance.fate(agent);
       if (asked.contains(agent) && fate == Attendance.NOT_ASKED) {
         round.attendance.set(agent, Attendance.ASKED);
-      } else if (!asked.contains(agent) && fate == Attendance.ASKED) {
-        round.attendance.set(
-            agent, Attendance.NOT_ASKED); // initial pruning asks one agent at a time
       }
     }
   }
@@ -203,7 +200,7 @@ final class LiveRun {
   private void takeMetric(Object observed, long at) {
     switch (observed) {
       case RoundEvaluated evaluated -> {
-        if (evaluated.getRound() >= view.run().firstRound()) {
+        if (evaluated.getRound() >= 0) {
           change(evaluated.getRound());
         }
       }
@@ -220,7 +217,7 @@ final class LiveRun {
           round.attendance.trained(agent, report.getTrainSeconds());
         }
       }
-      default -> {} // initial pruning's progress is part of the status
+      default -> {} // other metrics are part of the status
     }
   }
 
@@ -254,7 +251,7 @@ final class LiveRun {
     }
     masks.put(mask.getVersion(), new Mask(version, LogPosition.of(entry), json));
     int before = mask.getEffectiveRound() - 1;
-    if (before >= run().firstRound()) {
+    if (before >= 0) {
       change(before).decidedAt = entry.timestamp();
     }
   }
@@ -362,7 +359,6 @@ final class LiveRun {
 
   private ObjectNode about() {
     ObjectNode about = JSON.createObjectNode();
-    about.put("firstRound", run().firstRound());
     about.put("parameters", run().layout().size());
     ArrayNode layers = about.putArray("layers");
     for (ParameterTensor layer : run().layout().prunable()) {

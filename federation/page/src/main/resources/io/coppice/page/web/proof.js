@@ -21,7 +21,6 @@ export function proofView(live, redraw) {
   }
   const round = route().settings.get('round');
   if (round !== null && proof.explained?.round !== Number(round)) explain(proof, Number(round), redraw);
-  const first = about.firstRound;
   return html`
     <main class="proof">
       <p class="eyebrow"><a href=${`#/run/${id}`}>${id}</a></p>
@@ -29,13 +28,13 @@ export function proofView(live, redraw) {
       <h1>${verdict(proof)}</h1>
       <p class="lead">${evidence(proof)}</p>
       <svg class="rings" aria-hidden="true">
-        ${Array.from({ length: status.rounds - first }, (_, n) => {
-          const x = `${(100 * n) / (status.rounds - first)}%`;
-          const width = `${70 / (status.rounds - first)}%`;
+        ${Array.from({ length: status.rounds }, (_, n) => {
+          const x = `${(100 * n) / status.rounds}%`;
+          const width = `${70 / status.rounds}%`;
           return svg`<rect class=${n < proof.rounds ? 'holds' : ''} x=${x} width=${width} height="100%"></rect>`;
         })}
       </svg>
-      ${scale(roundName(first), roundName(status.rounds - 1))}
+      ${scale(roundName(0), roundName(status.rounds - 1))}
       <p class="next">
         <button class="main" ?disabled=${proof.running} @click=${() => start(proof, redraw)}>
           ${proof.running ? 'Verifying …' : proof.result ? 'Verify again' : 'Verify now'}

@@ -9,17 +9,16 @@ const FRAME_MILLIS = 60;
 
 let player;
 
-export function ruler(status, run, moment) {
-  const first = run.about.firstRound;
+export function ruler(status, moment) {
   const last = status.lastRoundNumber;
-  const place = (round) => `${(100 * (round - first)) / Math.max(1, last - first)}%`;
+  const place = (round) => `${(100 * round) / Math.max(1, last)}%`;
   const pick = (round) => {
     stop();
     choose({ round: round >= moment.newest ? null : round });
   };
   return html`
     <footer class="ruler">
-      <button class="play" aria-label=${player ? 'Pause' : 'Play'} @click=${() => (player ? stop() : play(first, moment))}>
+      <button class="play" aria-label=${player ? 'Pause' : 'Play'} @click=${() => (player ? stop() : play(moment))}>
         ${player ? '❚❚' : '▶'}
       </button>
       <div class="scale">
@@ -27,14 +26,14 @@ export function ruler(status, run, moment) {
           <rect class="rest" width="100%" height="3" y="14" rx="1.5"></rect>
           <rect class="done" width=${place(moment.newest)} height="3" y="14" rx="1.5"></rect>
           ${moment.masks.map((mask) => {
-            const x = place(Math.max(first, mask.effectiveRound - 1));
+            const x = place(Math.max(0, mask.effectiveRound - 1));
             return svg`<line x1=${x} x2=${x} y1="3" y2="10"></line>`;
           })}
         </svg>
         <input
           type="range"
           aria-label="Round"
-          min=${first}
+          min="0"
           max=${last}
           .value=${String(moment.number)}
           aria-valuetext=${roundName(moment.number)}
@@ -50,13 +49,13 @@ export function ruler(status, run, moment) {
 }
 
 /** Plays the rounds from the chosen or first one to the newest. */
-function play(first, { number, newest, pinned }) {
-  const from = pinned ? number : first;
+function play({ number, newest, pinned }) {
+  const from = pinned ? number : 0;
   const steps = PLAY_MILLIS / FRAME_MILLIS;
   const start = performance.now();
   const view = route().path.join();
   player = setInterval(() => {
-    const round = Math.round(from + ((newest - first) * (performance.now() - start)) / FRAME_MILLIS / steps);
+    const round = Math.round(from + (newest * (performance.now() - start)) / FRAME_MILLIS / steps);
     if (round >= newest || route().path.join() !== view) {
       stop();
       choose({ round: null });

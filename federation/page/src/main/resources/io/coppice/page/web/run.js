@@ -34,7 +34,7 @@ export function runView(live, redraw) {
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
     </main>
-    ${moment.hasBegun ? ruler(status, run, moment) : nothing}
+    ${moment.hasBegun ? ruler(status, moment) : nothing}
   `;
 }
 
@@ -42,7 +42,7 @@ export function runView(live, redraw) {
 function momentOf(live, status, run) {
   const numbers = [...run.rounds.keys()].sort((a, b) => a - b);
   const closed = numbers.filter((n) => run.rounds.get(n).contributors !== undefined);
-  const newest = closed.at(-1) ?? run.about.firstRound;
+  const newest = closed.at(-1) ?? 0;
   const chosen = route().settings.get('round');
   const pinned = chosen !== null && Number(chosen) <= newest;
   const number = pinned ? Number(chosen) : newest;
@@ -53,26 +53,20 @@ function momentOf(live, status, run) {
   const mask = masks.findLast((one) => one.effectiveRound <= number + 1) ?? masks[0];
   return {
     hasBegun: closed.length > 0,
-    warmStart: closed[0] < 0 ? run.rounds.get(closed[0]) : null,
     number,
     newest,
     pinned,
     round,
     waiting,
-    closed: closed.filter((n) => n >= 0).map((n) => run.rounds.get(n)),
+    closed: closed.map((n) => run.rounds.get(n)),
     attendance: waiting ? run.rounds.get(waiting.round) : round,
     masks,
     mask,
-    before: isTold(mask, number) ? masks[masks.indexOf(mask) - 1] : undefined,
+    before: masks[masks.indexOf(mask) - 1],
     evaluated: closed.filter((n) => n <= number).map((n) => run.rounds.get(n)).findLast((one) => one.loss != null),
   };
 }
 
-/**
- * Whether to show what a decision has changed. Initial pruning cuts most of the model, so its cuts
- * would hide everything else later.
- */
-const isTold = (mask, round) => mask?.origin !== 'initial_pruning' || round < 0;
 
 /** Other runs only add up statistics. */
 const trains = ({ network }) => network !== 'none';
@@ -162,10 +156,6 @@ function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
     return html`Waiting for agents: <em>${status.agents}</em> of ${status.expectedAgents} have joined`;
   }
   if (!trains(status)) return 'Statistics';
-  const first = status.initialPruning;
-  if (!evaluated && first && !pinned) {
-    return html`${first.agent} prunes the initial model to <em>${roughly(first.density)}</em>`;
-  }
   if (!evaluated && status.validation) return sentenceCase(validationText(status, round));
   if (!evaluated) return hasBegun ? 'No model has been tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
@@ -233,7 +223,7 @@ const seconds = (letter = ' ') => (letter === ' ' ? 0 : 2 ** ((letter.charCodeAt
 function troubles(live, status, { waiting }) {
   const missing = Object.entries(status.missing);
   const slow = Object.entries(status.slow);
-  const isWaiting = waiting?.round >= 0 && (waiting.missing.length > 0 || waiting.unblinding);
+  const isWaiting = waiting && (waiting.missing.length > 0 || waiting.unblinding);
   if (missing.length + slow.length === 0 && !isWaiting) return nothing;
   const more = status.missingNames - missing.length + status.slowNames - slow.length;
   return html`
@@ -304,7 +294,7 @@ function savings({ title = 'What pruning saved', rows = [], note, fault }) {
 
 function curves(status, moment) {
   const axis = chosenAxis();
-  const xs = positions(moment.closed, axis, moment.warmStart);
+  const xs = positions(moment.closed, axis);
   const zoom = route().settings.get('zoom')?.split('-').map(Number) ?? null;
   const cursor = moment.pinned ? xs[moment.closed.indexOf(moment.round)] : null;
   const pick = ({ detail }) => {
@@ -414,9 +404,8 @@ function table(status, rounds) {
 // Layers
 
 function layers(run, moment) {
-  const first = run.about.firstRound;
-  const last = Math.max(moment.newest, first + 1);
-  const x = (round) => (100 * (Math.max(first, round) - first)) / (last - first);
+  const last = Math.max(moment.newest, 1);
+  const x = (round) => (100 * Math.max(0, round)) / last;
   return html`
     <section>
       <h2>Density of each layer</h2>
@@ -442,7 +431,7 @@ function layers(run, moment) {
             </li>
           `;
         })}
-        <li>${scale(roundName(first), roundName(last))}</li>
+        <li>${scale(roundName(0), roundName(last))}</li>
       </ul>
     </section>
   `;

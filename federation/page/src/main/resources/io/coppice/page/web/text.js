@@ -62,7 +62,7 @@ export function ago(milliseconds) {
   return `${count(Math.floor(minutes / 1440), 'day')} ago`;
 }
 
-export const roundName = (round) => (round < 0 ? 'initial pruning' : `round ${round}`);
+export const roundName = (round) => (round < 0 ? 'the start' : `round ${round}`);
 
 export const sentenceCase = (text) => text[0].toUpperCase() + text.slice(1);
 

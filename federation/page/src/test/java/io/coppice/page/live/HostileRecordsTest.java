@@ -21,7 +21,6 @@ import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.InMemoryRegistry;
-import io.coppice.schemas.InitialPruningProgress;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskOrigin;
@@ -157,15 +156,6 @@ class HostileRecordsTest {
     ledger(new AgentAccepted("a", Definitions.anyKey(), 100, 100L, Instant.EPOCH));
     MaskPublished mask = fullMask();
     log.add(raw(Topic.MASKS, mask));
-    metric(
-        InitialPruningProgress.newBuilder()
-            .setAgentId("a")
-            .setLocalRound(1)
-            .setTrainAccuracy(0.5)
-            .setDecisions(1)
-            .setEstimatedSeconds(1)
-            .setDensity(1)
-            .build());
     List<Contributor> contributors = List.of(new Contributor("a", 100L, ByteBuffer.allocate(32)));
     for (int round = 0; round <= run.lastRound(); round++) {
       ledger(state.opening(Instant.EPOCH).orElseThrow());

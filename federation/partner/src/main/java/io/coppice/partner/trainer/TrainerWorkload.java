@@ -76,9 +76,6 @@ public final class TrainerWorkload implements Workload {
       throw unfit(
           run, "it has a network of Coppice; define it with --model and your initial weights.");
     }
-    if (run.definition().getInitialPruning() != null) {
-      throw unfit(run, "it starts with initial pruning; define it with pruning.initial=false.");
-    }
   }
 
   @Override

@@ -5,7 +5,6 @@ import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
 import io.coppice.learning.training.LocalUpdate;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.ClientUpdate;
 import io.coppice.run.ClientWork;
@@ -14,7 +13,6 @@ import io.coppice.run.ImportanceSum;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
-import io.coppice.schemas.InitialPruning;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.UpdateWeights;
 import java.security.SecureRandom;
@@ -54,8 +52,7 @@ final class LocalWork implements ClientWork {
 
   @Override
   public long maxWeight() {
-    InitialPruning initial = run.definition().getInitialPruning();
-    return Math.max(weight(run, data.train()), initial == null ? 0 : initial.getSamples());
+    return weight(run, data.train());
   }
 
   /**
@@ -69,10 +66,7 @@ final class LocalWork implements ClientWork {
 
   @Override
   public Optional<ClientUpdate> compute(RunModel model, Turn turn) throws InterruptedException {
-    return RunDefinition.isInitialPruning(model.nextRound())
-        ? new InitialWork(run, agentId, turn)
-            .prune(model, data.initialPruning().orElse(data.train()), device)
-        : Optional.of(train(model, turn));
+    return Optional.of(train(model, turn));
   }
 
   /**
@@ -110,8 +104,7 @@ final class LocalWork implements ClientWork {
               seconds,
               new Values.Mean(
                   update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
-              importance.upload(round),
-              Optional.empty());
+              importance.upload(round));
         });
   }
 

@@ -56,8 +56,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
   public List<Choice<?>> defaults() {
     return List.of(
         new Choice<>(Settings.NETWORK, Architecture.TABULAR, "the data are a table"),
-        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"),
-        new Choice<>(Settings.INITIAL_PRUNING, false, "the network is small already"));
+        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"));
   }
 
   @Override
@@ -95,11 +94,6 @@ public final class TableFedAvg extends NetworkAlgorithm {
         "Algorithm %s needs a table and the network %s; use fedavg for others.",
         name(),
         Architecture.TABULAR);
-    problems.expect(
-        definition.getInitialPruning() == null,
-        Settings.INITIAL_PRUNING,
-        "Algorithm %s has no initial pruning; leave pruning.initial out, or set algorithm=fedavg.",
-        name());
     problems.expect(
         definition.getEvaluation().getMode() == EvaluationMode.CENTRAL,
         Settings.EVALUATION_MODE,

@@ -85,8 +85,7 @@ final class TableWork implements ClientWork {
         update.meanLoss(),
         seconds,
         new Values.Mean(update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
-        Optional.of(upload(round, errors)),
-        Optional.empty());
+        Optional.of(upload(round, errors)));
   }
 
   /** Returns the round's upload: any importance that is due, followed by the validation errors. */

@@ -3,7 +3,6 @@ package io.coppice.run.policy.example;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
 import io.coppice.common.random.SplitMix64;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.DensityRange;
@@ -41,7 +40,7 @@ public final class RandomSparse implements MaskPolicy {
 
   @Override
   public Mask initialMask(TrainingPlan run, float[] parameters) {
-    return draw(run, RunDefinition.INITIAL_PRUNING_ROUND);
+    return draw(run, -1);
   }
 
   @Override
