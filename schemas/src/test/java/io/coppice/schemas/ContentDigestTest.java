@@ -152,7 +152,6 @@ class ContentDigestTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of(),
             null,
             null,
             0);

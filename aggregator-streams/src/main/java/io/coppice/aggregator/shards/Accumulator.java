@@ -56,8 +56,8 @@ final class Accumulator {
     return offsets.equals(summands.stream().map(Summand::offset).toList());
   }
 
-  void add(Summand summand, ShardValues values, double factor) {
-    sum.add(values, factor * summand.reference().getWeight());
+  void add(Summand summand, ShardValues values) {
+    sum.add(values, summand.reference().getWeight());
     offsets.add(summand.offset());
     agents.add(summand.reference().getAgentId());
   }

@@ -92,7 +92,7 @@ final class OpenRound {
       values += count;
     }
     if (accumulator.takes(summand, data.encoding())) {
-      accumulator.add(summand, data, 1);
+      accumulator.add(summand, data);
     }
   }
 }

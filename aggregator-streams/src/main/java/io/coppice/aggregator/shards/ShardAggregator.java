@@ -18,7 +18,6 @@ import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
 import io.coppice.protocol.ledger.ModelRules;
-import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
@@ -499,16 +498,13 @@ public final class ShardAggregator extends TaskProcessor {
     NavigableMap<Long, Summand> again = new TreeMap<>();
     summands.forEach(
         (shard, parts) -> {
-          Optional<Accumulator> ready =
-              round
-                  .accumulator(shard)
-                  .filter(a -> closed.getFactors().isEmpty() && a.holdsExactly(parts));
+          Optional<Accumulator> ready = round.accumulator(shard).filter(a -> a.holdsExactly(parts));
           ready.ifPresentOrElse(
               a -> sums.put(shard, a), () -> parts.forEach(s -> again.put(s.offset(), s)));
         });
     if (!again.isEmpty()) {
       log.info(
-          "{}: reading {} records again, because contributors or factors differ from the sum",
+          "{}: reading {} records again, because the contributors differ from the sum",
           id,
           again.size());
       reread(
@@ -516,10 +512,7 @@ public final class ShardAggregator extends TaskProcessor {
           again,
           s ->
               sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s, values.encoding()))
-                  .add(
-                      s,
-                      values,
-                      Outliers.factor(closed, s.shard().kind(), s.reference().getAgentId())));
+                  .add(s, values));
     }
     return sums;
   }

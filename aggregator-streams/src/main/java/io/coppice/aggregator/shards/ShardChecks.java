@@ -187,9 +187,6 @@ public final class ShardChecks {
   }
 
   private static Optional<Fault> contributors(RoundClosed closed) {
-    if (closed.getFactors().size() > closed.getContributors().size()) {
-      return fault(RejectReason.MALFORMED, "A closed round has more factors than contributors.");
-    }
     if (closed.getDropped() != null) {
       return dropped(closed);
     }

@@ -70,7 +70,6 @@ class RunMetersTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of(),
             null,
             null,
             0));

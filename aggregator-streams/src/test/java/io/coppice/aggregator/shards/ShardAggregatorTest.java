@@ -572,7 +572,6 @@ class ShardAggregatorTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of(),
             dropped,
             null,
             0);

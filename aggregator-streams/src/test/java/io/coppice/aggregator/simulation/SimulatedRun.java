@@ -156,8 +156,7 @@ final class SimulatedRun {
   }
 
   /**
-   * An open or private run, small or large, with or without pruning, sampling, clipping and
-   * measured costs.
+   * An open or private run, small or large, with or without pruning, sampling and measured costs.
    */
   static TrainingRun definition(String id, Random random) {
     TrainingRun.Builder run = TrainingRun.newBuilder(AggregatorDriver.run(id));
@@ -173,8 +172,7 @@ final class SimulatedRun {
     }
     switch (random.nextInt(6)) {
       case 0 -> run.getParticipation().setParticipants(2);
-      case 1 -> run.getTraining().setClip(true);
-      case 2 -> run.getPruning().setPolicy("prunefl");
+      case 1, 2 -> run.getPruning().setPolicy("prunefl");
       case 3 -> makeTable(run);
       case 4 -> {
         makeOwnNetwork(run);

@@ -1,12 +1,10 @@
 package io.coppice.audit;
 
-import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -146,31 +144,6 @@ final class AggregateVerifier implements AutoCloseable {
   void resume(List<Map<Topic, Long>> positions) {
     for (int p = 0; p < Math.min(partitions.size(), positions.size()); p++) {
       partitions.get(p).resume(positions.get(p));
-    }
-  }
-
-  /**
-   * Checks the clipping factors of the round that was verified last.
-   *
-   * @throws Violation if a factor does not follow from the norms of the updates
-   */
-  void checkFactors(ClosedRound round) {
-    List<Double> claimed = round.closed().getFactors();
-    if (claimed.isEmpty()) {
-      return;
-    }
-    List<Double> due =
-        Outliers.factors(
-            round.closed().getContributors().stream()
-                .map(Contributor::getAgentId)
-                .map(id -> Math.sqrt(partitions.stream().mapToDouble(p -> p.squares(id)).sum()))
-                .toList());
-    for (int i = 0; i < claimed.size(); i++) {
-      // Allow for rounding: the coordinator adds the squares in the order of the reports.
-      if (!(Math.abs(claimed.get(i) - due.get(i)) <= 1e-9 * due.get(i))) {
-        throw round.violation(
-            "factors", "Factor %d is %s, but must be %s.", i, claimed.get(i), due.get(i));
-      }
     }
   }
 

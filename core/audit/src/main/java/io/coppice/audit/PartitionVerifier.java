@@ -3,7 +3,6 @@ package io.coppice.audit;
 import io.coppice.common.encoding.Encoding;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.ledger.ModelRules;
-import io.coppice.protocol.ledger.Outliers;
 import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.protocol.ledger.ShardSum;
 import io.coppice.protocol.ledger.ShardValues;
@@ -22,7 +21,6 @@ import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateSubmitted;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -65,8 +63,6 @@ final class PartitionVerifier implements AutoCloseable {
   private final Map<Topic, PeekingCursor> cursors = new EnumMap<>(Topic.class);
   private final ShardValues values = new ShardValues();
 
-  private final Map<String, Double> squares = new HashMap<>();
-
   /** The aggregates of the round that was read last. */
   private final List<Claim> claims = new ArrayList<>();
 
@@ -93,7 +89,6 @@ final class PartitionVerifier implements AutoCloseable {
    * @throws Violation at the first wrong record
    */
   Part verify(RoundEvidence round, boolean sumsAgain, DoubleConsumer progress) {
-    squares.clear();
     claims.clear();
     claims.addAll(read(Topic.AGGREGATES, ShardKind.DELTA, round));
     claims.addAll(read(Topic.IMPORTANCE, ShardKind.IMPORTANCE, round));
@@ -122,14 +117,6 @@ final class PartitionVerifier implements AutoCloseable {
   /** The aggregates of the round that was read last. */
   List<AggregateShard> shards() {
     return claims.stream().map(Claim::aggregate).toList();
-  }
-
-  /**
-   * The sum of the squares of an agent's delta in this partition, in the round that was verified
-   * last.
-   */
-  double squares(String agentId) {
-    return squares.getOrDefault(agentId, 0.0);
   }
 
   /** The next unverified aggregate; empty if there is none. */
@@ -381,11 +368,7 @@ final class PartitionVerifier implements AutoCloseable {
           "values",
           "Value " + i + " is " + values.value(i) + "; such an update must not be counted.");
     }
-    double factor = Outliers.factor(round.closed(), aggregate.getKind(), agentId);
-    summand.sum().add(values, factor * submission.getWeight());
-    if (aggregate.getKind() == ShardKind.DELTA) {
-      squares.merge(agentId, values.squares(), Double::sum);
-    }
+    summand.sum().add(values, submission.getWeight());
     return update.getValues().remaining();
   }
 

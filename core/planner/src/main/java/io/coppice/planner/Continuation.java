@@ -9,7 +9,6 @@ import static io.coppice.run.settings.Settings.BITS;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.CLASS_WEIGHTS;
-import static io.coppice.run.settings.Settings.CLIP;
 import static io.coppice.run.settings.Settings.COST;
 import static io.coppice.run.settings.Settings.DELTA_ENCODING;
 import static io.coppice.run.settings.Settings.DENSITY;
@@ -97,7 +96,6 @@ public final class Continuation {
           EVALUATION_MODE,
           PARTICIPANTS,
           UPDATE_WEIGHTS,
-          CLIP,
           COST);
 
   /** If the user changes a setting, those that depend on it are not inherited. */

@@ -103,7 +103,6 @@ public final class TestRecords {
         0.0,
         0,
         ByteBuffer.allocate(0),
-        List.of(),
         null,
         null,
         run.shards(ShardKind.DELTA).leading());

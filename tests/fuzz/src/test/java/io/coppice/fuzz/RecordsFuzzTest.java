@@ -249,7 +249,7 @@ class RecordsFuzzTest {
       ShardValues values = new ShardValues().read(shard);
       if (ShardChecks.values(shard, values).isEmpty()) {
         ShardSum.of(shard.getKind(), shard.getValueCount(), shard.getEncoding())
-            .add(values, (double) shard.getWeight());
+            .add(values, shard.getWeight());
       }
     }
   }

@@ -2,18 +2,12 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.page.live.LiveLog;
 import io.coppice.protocol.log.LogPosition;
-import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
-import io.coppice.schemas.AggregateShard;
-import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.RejectedRecord;
-import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -21,7 +15,6 @@ import io.coppice.schemas.UpdateRejected;
 import io.coppice.system.RunLog.At;
 import io.coppice.testing.Definitions;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -91,35 +84,6 @@ class InvalidUpdatesTest {
         .map(found -> found.path("missing").path(agent).asText())
         .findFirst()
         .orElse("");
-  }
-
-  @Test
-  void longUpdatesAreClippedAndTheAuditRepeatsThat() throws Exception {
-    TrainingRun.Builder draft =
-        TestRuns.tiny("clipped", 3, new Participation(3, 3, Definitions.NO_DEADLINE, null))
-            .setShardValues(600);
-    draft.getTraining().setClip(true);
-    TrainingPlan run = start(draft);
-    cluster.startAgent(run, "agent-2");
-    RoundClosed last = cluster.finish(run).closed().getLast();
-
-    assertThat(last.getFactors()).hasSize(3).filteredOn(factor -> factor < 1).hasSize(1);
-    MemoryEvidence evidence = cluster.evidence(run);
-    assertThat(evidence.verify().holds()).isTrue();
-
-    // The operator mutes everybody in the last round, and makes the aggregates fit.
-    LogRecord entry =
-        evidence.first(Topic.ROUNDS, LedgerEntry.class, e -> e.getEvent().equals(last));
-    RoundClosed forged = RoundClosed.newBuilder(last).setFactors(List.of(0.0, 0.0, 0.0)).build();
-    forged.setDigest(ContentDigest.of(run.id(), forged));
-    evidence.put(entry, new LedgerEntry(run.id(), forged));
-    for (LogRecord record : evidence.all(Topic.AGGREGATES)) {
-      if (record.value() instanceof AggregateShard shard && shard.getRound() == last.getRound()) {
-        shard.setValues(ByteBuffer.allocate(shard.getValues().remaining()));
-        shard.setDigest(ContentDigest.of(shard));
-      }
-    }
-    assertThat(evidence.verify().violation().orElseThrow().what()).startsWith("Factor 0 is 0.0");
   }
 
   @Test

@@ -64,7 +64,6 @@ class LargeRunTest {
   static void train(LocalCluster shared) throws Exception {
     cluster = shared;
     TrainingRun.Builder definition = large("large-sampled", ROUNDS, Definitions.NO_DEADLINE, 2);
-    definition.getTraining().setClip(true);
     sampled = cluster.define(definition.build());
     IntStream.range(0, 3).forEach(agent -> cluster.startAgent(sampled, "agent-" + agent));
     begin(sampled, 3);
@@ -106,7 +105,6 @@ class LargeRunTest {
   @Test
   void auditFindsAChangeInEachList() throws Exception {
     findsChange(Topic.ROSTERS, RoundClosed.class, "summary", e -> first(e).setWeight(7L));
-    findsChange(Topic.ROSTERS, RoundClosed.class, "summary", e -> e.getFactors().set(0, 0.5));
     findsChange(
         Topic.ROSTERS, RoundOpened.class, "participants", e -> e.getParticipants().removeLast());
 

@@ -88,10 +88,8 @@ final class Proof {
       RoundClosed covered = RoundClosed.newBuilder(round).build();
       if (run.hasShortLedger()) {
         assertThat(round.getSummary().getListsDigest())
-            .isEqualTo(
-                ContentDigest.ofValues("RoundLists", round.getContributors(), round.getFactors()));
+            .isEqualTo(ContentDigest.ofValues("RoundLists", round.getContributors()));
         covered.setContributors(List.of());
-        covered.setFactors(List.of());
       }
       assertThat(round.getDigest()).isEqualTo(ContentDigest.of(run.id(), covered));
       previous = round.getDigest();
@@ -194,9 +192,6 @@ final class Proof {
       LogTensors.encoding(update.getEncoding())
           .decode(update.getValues(), values, 0, values.length);
       double weight = delta ? contributor.getWeight() : 1;
-      if (delta && run.definition().getTraining().getClip()) {
-        weight *= round.getFactors().get(round.getContributors().indexOf(contributor));
-      }
       for (int i = 0; i < sum.length; i++) {
         sum[i] += weight * values[i];
       }

@@ -134,7 +134,6 @@ public final class SmallRun {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of(),
             null,
             null,
             0);

@@ -23,13 +23,13 @@ public final class WeightedSum {
   /**
    * Adds {@code weight} x {@code values}.
    *
-   * @param values the first {@link #size} values are used; the product is exact for whole weights
-   *     below 2^29
+   * @param values the first {@link #size} values are used; the product is exact for weights below
+   *     2^29
    */
-  public void add(float[] values, double weight) {
+  public void add(float[] values, long weight) {
 
     for (int i = 0; i < sum.length; i++) {
-      sum[i] += weight * values[i];
+      sum[i] += (double) weight * values[i];
     }
   }
 

@@ -11,7 +11,6 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShardValues;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Encodings;
-import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.Privacy;
@@ -20,7 +19,6 @@ import io.coppice.schemas.TensorEncoding;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRules;
-import io.coppice.schemas.UpdateWeights;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -117,14 +115,6 @@ public final class DefinitionRules {
         hasOnlyDeltas || !(run.hasDifferentialPrivacy() || run.hasExactSums()),
         "pruning.policy",
         "With privacy.epsilon or exact sums, a run has no uploads of importance.");
-    LocalTraining training = definition.getTraining();
-    problems.expect(
-        !training.getClip()
-            || (!run.isPrivate()
-                && !run.hasExactSums()
-                && training.getWeights() == UpdateWeights.EQUAL),
-        "training.clip",
-        "training.clip needs an open run that averages updates with equal weights; leave it out.");
     int bits = definition.getEncoding().getBits();
     againstBits(definition)
         .map(reason -> "encoding.bits is " + bits + "; it must be 0 " + reason + ".")

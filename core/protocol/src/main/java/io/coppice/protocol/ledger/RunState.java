@@ -631,9 +631,6 @@ public final class RunState {
         "round",
         "Round %d closes, but it is not open.",
         closed.getRound());
-    int factors = run.definition().getTraining().getClip() ? closed.getContributors().size() : 0;
-    expect(
-        closed.getFactors().size() == factors, "factors", "The round needs %d factors.", factors);
     expectLink(closed.getPreviousDigest());
     expect(
         closed.getDigest().equals(ShortLedger.digest(run.id(), closed)),
@@ -644,7 +641,7 @@ public final class RunState {
             ? closed.getSummary() != null
             : Objects.equals(closed.getSummary(), summary(closed)),
         "summary",
-        "The summary does not match the round's contributors and factors.");
+        "The summary does not match the round's contributors.");
     expect(
         closed.getMaskVersion() == progress.getMaskVersion()
             && closed.getImportance() == progress.getImportance(),
@@ -1073,22 +1070,12 @@ public final class RunState {
             run.isPrivate() ? unit() : 0,
             voided,
             deltasDigest,
-            factors(contributors),
             dropped,
             null,
             shape.shards().leading());
     closed.setSummary(summary(closed));
     closed.setDigest(ShortLedger.digest(run.id(), closed));
     return closed;
-  }
-
-  private List<Double> factors(List<Contributor> contributors) {
-    return run.definition().getTraining().getClip()
-        ? Outliers.factors(
-            contributors.stream()
-                .map(agent -> Math.sqrt(participants.get(agent.getAgentId()).getSquares()))
-                .toList())
-        : List.of();
   }
 
   /**

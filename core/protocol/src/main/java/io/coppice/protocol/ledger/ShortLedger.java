@@ -72,7 +72,6 @@ public final class ShortLedger {
   private static RoundClosed shortened(RoundClosed closed) {
     RoundClosed copy = shallowCopy(closed, new RoundClosed());
     copy.setContributors(List.of());
-    copy.setFactors(List.of());
     return copy;
   }
 
@@ -97,7 +96,7 @@ public final class ShortLedger {
     return new RoundSummary(
         contributors.size(),
         ModelRules.totalWeight(closed),
-        ContentDigest.ofValues("RoundLists", contributors, closed.getFactors()));
+        ContentDigest.ofValues("RoundLists", contributors));
   }
 
   /** The digest that a closed round must have, in any run. It is the same in both ledgers. */

@@ -614,13 +614,6 @@ public final class Settings {
           "Encoding of importance from agents",
           run -> run.getPrivacy() == null ? run.getEncoding().getDelta() : TensorEncoding.INT64);
 
-  public static final Setting<Boolean> CLIP =
-      addFixed(
-          "training.clip",
-          BOOLEAN,
-          false,
-          "Whether an open run shortens updates to the median length of their round");
-
   public static final Setting<LongSums> LONG_SUMS =
       addDependent(
           "training.long-sums",

@@ -66,7 +66,6 @@ class RoundClockTest {
             0.0,
             0,
             ByteBuffer.allocate(0),
-            List.of(),
             null,
             null,
             0));
