@@ -98,7 +98,7 @@ class RunDefinitionTest {
     definition.getPruning().setDecisions(new DecisionSchedule(3, 2, 6, DecisionUpload.NOTHING));
     TrainingPlan scheduled = TrainingPlan.of(definition.build(), 0);
     assertThat(IntStream.range(-1, 10).filter(scheduled::newMaskAfter).boxed())
-        .containsExactly(-1, 3, 5);
+        .containsExactly(3, 5);
     assertThat(scheduled.upload()).isEqualTo(DecisionUpload.NOTHING);
     assertThat(scheduled.accumulatesImportance()).isFalse();
   }

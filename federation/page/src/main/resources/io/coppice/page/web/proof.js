@@ -49,7 +49,7 @@ export function proofView(live, redraw) {
               <code>${status.seal}</code>. It is a hash of the whole run, so all participants must see the same one.</p>`
           : nothing}
       </section>
-      ${explanation(status, first, round, proof.explained)}
+      ${explanation(status, round, proof.explained)}
     </main>
   `;
 }
@@ -106,14 +106,14 @@ async function explain(its, round, redraw) {
   redraw();
 }
 
-function explanation(status, first, round, explained) {
+function explanation(status, round, explained) {
   return html`
     <section>
       <h2>Explain a round</h2>
       <p class="lead">Who contributed to it, and what was pruned after it.</p>
       <p class="next">
         <label>Round
-          <input type="number" min=${first} max=${status.closedRounds - 1} .value=${round ?? ''}
+          <input type="number" min="0" max=${status.closedRounds - 1} .value=${round ?? ''}
             @change=${(event) => choose({ round: event.target.value || null })} /></label>
       </p>
       ${explained ? answer(explained) : nothing}

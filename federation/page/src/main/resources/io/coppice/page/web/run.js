@@ -67,7 +67,6 @@ function momentOf(live, status, run) {
   };
 }
 
-
 /** Other runs only add up statistics. */
 const trains = ({ network }) => network !== 'none';
 
