@@ -2,7 +2,7 @@ package io.coppice.engine;
 
 import io.coppice.engine.nn.LayerSpec;
 
-/** A function of every single value. */
+/** Applies an activation function to each value of its input. */
 final class ActivationLayer extends Layer {
 
   private final LayerSpec.Activation spec;
@@ -41,7 +41,8 @@ final class ActivationLayer extends Layer {
             int q = to.row(c, y);
             for (int i = 0; i < in.runLength(); i++) {
               float gradient = by.values()[g + i];
-              // After a ReLU or a max-pooling most gradients are zero, and a slope is expensive.
+              // After a ReLU or max-pooling most gradients are zero, so skip the expensive
+              // derivative.
               to.values()[q + i] =
                   gradient == 0
                       ? 0

@@ -2,13 +2,13 @@ package io.coppice.engine;
 
 import io.coppice.engine.kernels.GradientTarget;
 
-/** The squared gradients of a layer's active weights, summed over steps. */
+/** Sums the squared gradients of a layer's active weights over the steps of SGD. */
 final class ActiveSquares {
 
-  /** Null if there were no steps. */
+  /** One sum per active weight. Null until the first step. */
   private float[] sums;
 
-  /** Adds the squares of a step. */
+  /** Adds the squares of one step's gradient, which has one value per active weight. */
   void add(float[] gradient) {
     if (sums == null) {
       sums = new float[gradient.length];
@@ -23,9 +23,10 @@ final class ActiveSquares {
   }
 
   /**
-   * Adds the sums to the target, and forgets them.
+   * Adds the sums to the target, and resets them.
    *
-   * @param indices of the active weights
+   * @param offset the index of the layer's first weight in the target
+   * @param indices the index of each active weight among all weights of the layer
    */
   void addTo(GradientTarget target, int offset, int[] indices) {
     if (sums == null) {

@@ -6,8 +6,8 @@ import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
 
 /**
- * The gradient of all weights of a convolution, active or not, and its sum over the steps of a
- * round.
+ * Computes the gradient of all weights of a convolution, including the pruned ones, and sums it
+ * over the steps of a round.
  */
 final class AllWeightGradients {
 
@@ -20,9 +20,9 @@ final class AllWeightGradients {
   private final IntUnaryOperator places;
 
   /**
-   * @param size number of gradients, with any gaps that the computation needs
-   * @param computation writes the gradients of a step into zeros
-   * @param places the index of a weight's gradient
+   * @param size the length of the gradient array, including any gaps that the computation needs
+   * @param computation writes one step's gradients into an array that has been zeroed
+   * @param places maps a weight's row-major index to the index of its gradient in that array
    */
   AllWeightGradients(int size, Consumer<float[]> computation, IntUnaryOperator places) {
     this.gradients = new float[size];
@@ -31,9 +31,9 @@ final class AllWeightGradients {
   }
 
   /**
-   * Computes the gradient of a step.
+   * Computes the gradient of the current step.
    *
-   * @param sum whether to add it to the sums
+   * @param sum whether to also add it to the sums over all steps
    */
   void compute(boolean sum) {
     Arrays.fill(gradients, 0f);
@@ -52,7 +52,7 @@ final class AllWeightGradients {
     }
   }
 
-  /** The gradients of some weights in the last step. */
+  /** Copies the last step's gradients of the given weights into the target. */
   void gather(int[] weights, float[] target) {
     Cores.splitArray(
         weights.length,

@@ -3,7 +3,7 @@ package io.coppice.engine;
 import io.coppice.engine.nn.LayerSpec;
 import java.util.Arrays;
 
-/** The mean of any windows. */
+/** Average pooling with any window size, stride, padding and dilation. */
 final class AveragePoolLayer extends Layer {
 
   private final LayerSpec.AveragePool spec;
@@ -13,11 +13,11 @@ final class AveragePoolLayer extends Layer {
     this.spec = spec;
   }
 
-  /** What is done with an output pixel and one of the pixels in its window. */
+  /** An action on an output pixel (y, x) and one input pixel (row, column) of its window. */
   private interface Visitor {
 
     /**
-     * @param share of the pixel in the mean
+     * @param share the input pixel's weight in the mean: 1 divided by the number of pixels
      */
     void visit(int channel, int y, int x, int row, int column, float share);
   }

@@ -5,7 +5,8 @@ import io.coppice.engine.nn.LayerSpec;
 import java.util.function.Supplier;
 
 /**
- * Batch normalisation, by the batch's statistics in training and by the running ones in inference.
+ * Batch normalisation. Training uses the batch's mean and variance, and inference uses the running
+ * statistics.
  */
 final class BatchNormLayer extends NormLayer {
 
@@ -17,18 +18,21 @@ final class BatchNormLayer extends NormLayer {
   private final float[] runningMean = tensor(2);
   private final float[] runningVariance = tensor(3);
 
-  /** Consecutive values without empty samples: a row of a full batch, or else one pixel. */
+  /**
+   * The number of consecutive floats that contain no padding sample: a whole row if the batch is
+   * not padded, and otherwise the real samples of one pixel. Statistics are summed piece by piece.
+   */
   private final int piece = in.samples() == in.batch() ? in.runLength() : in.samples();
 
   private final int piecePitch = Math.max(piece, in.batch());
 
-  /** Used by the last forward pass. */
+  /** The mean of each channel, as the last forward pass used it. */
   private final float[] mean = new float[channels];
 
   private final float[] inverseDeviation = new float[channels];
 
   /**
-   * @param offset of the layer's first parameter
+   * @param offset the index of the layer's first parameter in the model's parameter vector
    */
   BatchNormLayer(
       Supplier<Kernels> kernels,
@@ -41,7 +45,7 @@ final class BatchNormLayer extends NormLayer {
     this.spec = spec;
   }
 
-  /** Values of a channel in a batch. */
+  /** The number of values that one channel has in a batch, without the padding samples. */
   private int count() {
     return in.samples() * in.shape().positions();
   }
@@ -81,7 +85,7 @@ final class BatchNormLayer extends NormLayer {
     return (float) ((1 - spec.momentum()) * running + spec.momentum() * batch);
   }
 
-  /** A function of the piece that starts at p in the input, and at q in other maps. */
+  /** One piece's term of a sum. The piece starts at p in the input, and at q in the other maps. */
   private interface Summand {
     float of(int p, int q);
   }

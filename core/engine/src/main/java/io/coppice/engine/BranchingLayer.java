@@ -2,7 +2,10 @@ package io.coppice.engine;
 
 import java.util.List;
 
-/** Chains that read the same maps. Subclasses join their results. */
+/**
+ * A block of parallel branches that all read the same input, such as a residual block. Subclasses
+ * combine the branches' outputs.
+ */
 abstract class BranchingLayer extends Layer {
 
   private final List<LayerChain> branches;
@@ -16,7 +19,6 @@ abstract class BranchingLayer extends Layer {
     return branches;
   }
 
-  /** The result of a branch. */
   final FeatureMaps result(int branch) {
     return branches.get(branch).out();
   }
@@ -25,9 +27,9 @@ abstract class BranchingLayer extends Layer {
   abstract void join();
 
   /**
-   * Computes the gradient of a branch's result from the output gradient.
+   * Computes the gradient of one branch's output from the block's output gradient.
    *
-   * @param gradient takes it
+   * @param gradient receives the result
    */
   abstract void split(int branch, FeatureMaps gradient);
 

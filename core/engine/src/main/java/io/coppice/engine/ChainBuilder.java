@@ -15,7 +15,8 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Turns specified layers into layers that compute, and converts the maps between them where needed.
+ * Builds the {@link Layer} objects for a list of layer specifications. It chooses the memory layout
+ * of the feature maps between them, and inserts a copy where two layers need different layouts.
  */
 record ChainBuilder(
     Supplier<Kernels> kernels,
@@ -26,15 +27,15 @@ record ChainBuilder(
 
   private static final LayerSpec.MaxPool TWO_BY_TWO = new LayerSpec.MaxPool(2);
 
-  /** The whole network with its input. */
+  /** Builds all layers of a network, and allocates the maps for its input. */
   LayerChain build(LayerStack stack) {
     FeatureMaps in = inputForm(stack.layers(), 0).create(stack.input(), samples);
     return build(stack, in);
   }
 
   /**
-   * The form in which a layer gets its input. {@link Form#ROUNDED} if any will do, or after the
-   * last layer.
+   * The memory layout for the input of the layer at this index. It is {@link Form#ROUNDED} if the
+   * layer accepts any layout, or if the index is past the last layer.
    */
   private Form inputForm(List<LayerSpec> layers, int index) {
     return index == layers.size()
@@ -42,7 +43,7 @@ record ChainBuilder(
         : wantedForm(layers.get(index)).orElse(Form.ROUNDED);
   }
 
-  /** The form in which a layer needs its input. Empty if any will do. */
+  /** The memory layout that a layer needs for its input. Empty if it accepts any. */
   private Optional<Form> wantedForm(LayerSpec layer) {
     return switch (layer) {
       case LayerSpec.Convolution spec when takesWholeMaps(spec) -> Optional.of(Form.TIGHT);
@@ -57,8 +58,9 @@ record ChainBuilder(
   }
 
   /**
-   * Whether a layer is a pointwise convolution that takes each map as one run. Rows of a single
-   * sample may be shorter than a vector. Gradients need room after every row.
+   * Whether a layer is a 1 x 1 convolution that processes each map as one contiguous run. That is
+   * faster, because the rows of a single sample may be shorter than a SIMD vector. Only inference
+   * can do so, because gradients need slack after every row.
    */
   private boolean takesWholeMaps(LayerSpec layer) {
     return !training && layer instanceof LayerSpec.Convolution spec && spec.isPointwise();
@@ -75,7 +77,8 @@ record ChainBuilder(
     for (int i = 0; i < specs.size(); i++) {
       LayerSpec spec = specs.get(i);
       Optional<Form> wanted = wantedForm(spec);
-      // A convolution's input gradient spills into the slack, where an earlier one needs zeros.
+      // A convolution's input gradient overwrites the slack after each row, but a convolution
+      // directly before it needs zeros there. So training puts a copy between the two.
       boolean joinsConvolutions =
           training && i > 0 && isConvolution(specs.get(i - 1)) && isConvolution(spec);
       if (wanted.isPresent() && (joinsConvolutions || !wanted.get().isServedBy(current))) {
@@ -173,9 +176,9 @@ record ChainBuilder(
   }
 
   /**
-   * Estimates the share of non-zero gradients that these layers pass back. A ReLU stops about half,
-   * and a max-pooling all but one per window. Other layers, such as batch normalisation, give every
-   * value a gradient again.
+   * Estimates the share of non-zero values in the gradient that these layers pass back. A ReLU
+   * zeroes about half of them, and max-pooling all but one per window. Other layers, such as batch
+   * normalisation, make the gradient dense again.
    */
   private static double gradientDensity(List<LayerSpec> layers) {
     if (layers.isEmpty()) {

@@ -1,16 +1,16 @@
 package io.coppice.engine;
 
-/** What training steps sum up for {@link Network#addGradients}. */
+/** Selects what training steps accumulate, so that {@link Network#addGradients} can report it. */
 public enum Collect {
   NOTHING,
 
-  /** The gradients of all parameters, active or not. */
+  /** The gradients of all parameters, including the pruned ones. */
   GRADIENTS,
 
   /** The squares of every step's gradients. Those of pruned parameters may be missing. */
   ACTIVE_SQUARES;
 
-  /** What a gradient adds to the sums. */
+  /** The term that one step's gradient adds to the accumulated sum. */
   float summand(float gradient) {
     return switch (this) {
       case NOTHING -> 0;

@@ -2,7 +2,7 @@ package io.coppice.engine;
 
 import java.util.List;
 
-/** The channels of all branches, one branch after another. */
+/** Concatenates the outputs of all branches along the channel axis. */
 final class ConcatenationLayer extends BranchingLayer {
 
   /** For every branch, its first channel in the output. */

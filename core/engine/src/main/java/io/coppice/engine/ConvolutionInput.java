@@ -3,7 +3,8 @@ package io.coppice.engine;
 import java.util.stream.IntStream;
 
 /**
- * A convolution's input, or its gradient, arranged so that each weight sees one run per output row.
+ * Arranges a convolution's input, or its input gradient, so that the values which one weight
+ * multiplies for one output row are contiguous in memory.
  */
 final class ConvolutionInput {
 
@@ -14,7 +15,8 @@ final class ConvolutionInput {
   private final Phases phases;
 
   /**
-   * @param copied whether to work on a copy, as strides need, and maps without the window's margin
+   * @param copied whether to work on a padded copy. That is necessary for a strided convolution,
+   *     and for maps that lack the margin which the window needs
    */
   ConvolutionInput(FeatureMaps maps, Window window, boolean copied) {
     this.maps = maps;
@@ -22,14 +24,14 @@ final class ConvolutionInput {
     this.phases = copied ? new Phases(maps, window.rows(), window.columns()) : null;
   }
 
-  /** Brings any copy up to date. */
+  /** Refreshes the copy from the maps, if there is a copy. */
   void read() {
     if (phases != null) {
       phases.split(maps);
     }
   }
 
-  /** Writes any copy back to the maps. */
+  /** Writes the copy back to the maps, if there is a copy. */
   void write() {
     if (phases != null) {
       phases.join(maps);
@@ -48,7 +50,10 @@ final class ConvolutionInput {
     return phases == null ? maps.rowPitch() : phases.rowPitch();
   }
 
-  /** Where a weight sees the first output pixel's input, relative to {@link #origin}. */
+  /**
+   * The index of the input value that a weight multiplies for the first output pixel, relative to
+   * {@link #origin}.
+   */
   int offset(int weight) {
     int row = window.row(weight);
     int column = window.column(weight);
@@ -66,7 +71,10 @@ final class ConvolutionInput {
     return IntStream.range(0, window.weightsAnOutput()).map(this::offset).toArray();
   }
 
-  /** The matrix {@code [weight of an output channel][output pixel and sample]} of im2col. */
+  /**
+   * Views the input as the im2col matrix {@code [weight of an output channel][output pixel and
+   * sample]}, without copying it.
+   */
   MatrixView unfolded(FeatureMaps out) {
     int[] offsets = offsets();
     int origin = origin();

@@ -3,8 +3,8 @@ package io.coppice.engine;
 import io.coppice.engine.nn.LayerSpec;
 
 /**
- * A convolution. Depthwise ones are always sparse: as dense ones they would mostly multiply by
- * zero.
+ * A convolution layer. Depthwise convolutions always use the sparse kernels, because the dense ones
+ * would mostly multiply by zero.
  */
 final class ConvolutionLayer extends WeightedLayer {
 
@@ -32,7 +32,10 @@ final class ConvolutionLayer extends WeightedLayer {
     return window.depthwise() || policy.isSparse(density);
   }
 
-  /** Patches skip the zero gradients before ReLU and max-pooling, which ND4J has to multiply. */
+  /**
+   * ND4J is not worth it where most output gradients are zero, as before a ReLU and max-pooling. It
+   * must multiply those zeros, while our patch method skips them.
+   */
   @Override
   boolean isWide() {
     boolean prefersPatches = isTraining() && gradientDensity < 0.25 && window.outputs() < 128;

@@ -1,6 +1,9 @@
 package io.coppice.engine;
 
-/** Converts maps between two layers, if the first cannot write what the second reads. */
+/**
+ * Copies feature maps into another memory layout, where one layer cannot write the layout that the
+ * next one reads.
+ */
 final class CopyLayer extends Layer {
 
   CopyLayer(FeatureMaps in, FeatureMaps out) {

@@ -23,19 +23,22 @@ public final class Cores {
     void compute(int from, int to);
   }
 
-  /** Moving a value through memory takes about as long as this many multiplications. */
+  /** The time to move one value through memory, expressed in multiplications. */
   static final int WORK_PER_VALUE = 16;
 
-  /** Multiplications that take clearly longer than waking a thread. */
+  /** The least multiplications in a part, so that it takes clearly longer than waking a thread. */
   private static final long MIN_PART_WORK = 1 << 22;
 
-  /** A fast core can take over a part of a slow one. More parts would read the input too often. */
+  /**
+   * With two parts per core, a fast core can take over a part from a slow one. More parts would
+   * read the input too often.
+   */
   private static final int PARTS_PER_CORE = 2;
 
   private static final Executor HELPERS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("layers-", 1).factory());
 
-  /** Threads that are in a loop, or on their way to one. */
+  /** The number of threads that are running a loop, or have been reserved for one. */
   private static final AtomicInteger BUSY = new AtomicInteger();
 
   private static volatile int count = Runtime.getRuntime().availableProcessors();
@@ -43,13 +46,15 @@ public final class Cores {
 
   private Cores() {}
 
-  /** The cores that networks may use. It respects a container's CPU limit, and {@link #limit}. */
+  /**
+   * The number of cores that networks may use, within a container's CPU limit and {@link #limit}.
+   */
   public static int count() {
     return count;
   }
 
   /**
-   * Lets the networks of this process use at most so many cores.
+   * Lets the networks of this process use at most the given number of cores.
    *
    * @throws IllegalArgumentException if {@code most} is below 1
    */
@@ -58,7 +63,9 @@ public final class Cores {
     count = Math.min(most, Runtime.getRuntime().availableProcessors());
   }
 
-  /** Runs a test during which even the smallest loops are split among so many threads. */
+  /**
+   * Runs a test during which even the smallest loops are split among the given number of threads.
+   */
   static synchronized void splittingAll(int threads, Runnable test) {
     int before = count;
     count = threads;
@@ -71,12 +78,12 @@ public final class Cores {
     }
   }
 
-  /** Splits a loop over the channels of maps, which does little with each value. */
+  /** Runs an action for each channel in parallel. It is meant for little arithmetic per value. */
   static void forEachChannel(FeatureMaps maps, IntConsumer action) {
     forEach(maps.shape().channels(), (long) WORK_PER_VALUE * maps.size(), action);
   }
 
-  /** Splits a loop over an array, which does little with each value. */
+  /** Runs a loop over an array in parallel parts. It is meant for little arithmetic per value. */
   static void splitArray(int length, Part part) {
     split(length, (long) WORK_PER_VALUE * length, part);
   }
@@ -94,10 +101,11 @@ public final class Cores {
   }
 
   /**
-   * Runs a loop whose iterations write to different places. Returns or throws only after all parts
-   * have ended, even if the thread is interrupted.
+   * Runs a loop in parallel parts, so its iterations must write to different memory. Returns or
+   * throws only after all parts have ended, even if the thread is interrupted.
    *
-   * @param work multiplications of the whole loop. A small loop stays in the calling thread
+   * @param work the number of multiplications in the whole loop. A small loop stays in the calling
+   *     thread
    */
   static void split(int iterations, long work, Part part) {
     int cores = count;
@@ -115,7 +123,10 @@ public final class Cores {
     }
   }
 
-  /** The caller takes parts, too, so it never waits for a helper that has not started. */
+  /**
+   * One parallel loop. The calling thread computes parts, too, so it never waits for a pool thread
+   * that has not started yet.
+   */
   private static final class Loop {
     private final long iterations;
     private final int parts;

@@ -4,8 +4,8 @@ import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 
 /**
- * The processor time of the calling thread. Other processes on the machine do not disturb it much,
- * which they do with wall time. A loop on several {@link Cores} counts as the mean of their times.
+ * Measures the CPU time of the calling thread, because other processes disturb it much less than
+ * wall time. A loop that runs on several {@link Cores} counts as the mean CPU time of its threads.
  */
 public final class CpuClock {
 

@@ -7,21 +7,26 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 
 /**
- * A linear layer with all its weights; pruned ones are zero.
+ * Computes a linear layer as a dense matrix, in which pruned weights are zero.
  *
- * <p>A step of SGD adds each sample's input, times its output gradient, to the weights. The
- * gradient itself, which is as large as the weights, is written only if its norm cannot be found
- * more cheaply.
+ * <p>A step of SGD adds the outer product of each sample's output gradient and input directly to
+ * the weights. The weight gradient is as large as the weights, so it is stored only if gradient
+ * clipping needs its norm and there is no cheaper way to get it.
  */
 final class DenseLinear extends DenseWeights {
 
-  /** Rows that a pass takes at a time, so that it reads them from memory only once. */
+  /** The number of weight rows processed at a time, so that each is read from memory only once. */
   private static final int BLOCK = 32;
 
-  /** Columns of such a block, so that inputs and their gradients stay in the caches, too. */
+  /**
+   * The number of columns processed at a time, so that inputs and their gradients stay in cache.
+   */
   private static final int WIDTH = 512;
 
-  /** From this size on, a single sample's sums may have another order than those of a batch. */
+  /**
+   * From this number of weights on, a single sample is computed with dot products. They add in
+   * another order than a batch does, so the last bits may differ.
+   */
   private static final int LARGE_WEIGHTS = 1 << 20;
 
   private final int batch;
@@ -29,24 +34,26 @@ final class DenseLinear extends DenseWeights {
   /** The squared gradients of all weights, summed over steps. Null if there were none. */
   private float[] squares;
 
-  /** Arranged like the weights. Null until needed. */
+  /** The weight gradient, laid out like the weights. Null until needed. */
   private float[] gradient;
 
   /** Whether {@link #gradient} belongs to the last backward pass. */
   private boolean hasGradient;
 
-  /** Multiples of the batch. */
+  /** For each column, the index at which its samples start in the input. */
   private final int[] columnStarts;
 
-  /** The outputs as {@code [row][sample]}, with slack. */
+  /** The outputs as {@code [row][sample]}. Each row is padded to whole SIMD vectors. */
   private final float[] y;
 
-  /** Inputs and their gradients as {@code [sample][column]}, with slack. */
+  /**
+   * The inputs as {@code [sample][column]}, padded to whole SIMD vectors; likewise their gradient.
+   */
   private final float[] x;
 
   private final float[] xGradient;
 
-  /** Null in a network that only infers. */
+  /** Sums the gradients of all weights, pruned or not. Null in a network for inference only. */
   private final LinearGradients allGradients;
 
   DenseLinear(WeightedLayer layer, LinearGradients allGradients) {
@@ -136,7 +143,7 @@ final class DenseLinear extends DenseWeights {
    */
   private double normFromPairs() {
     Kernels now = layer.kernels();
-    float[] g = y; // the outputs have been copied already
+    float[] g = y; // free to reuse after the forward pass
     layer.outGradient().exportSamples(g);
     double sum = 0;
     for (int a = 0; a < layer.in.samples(); a++) {
@@ -180,7 +187,10 @@ final class DenseLinear extends DenseWeights {
     }
   }
 
-  /** Adds each sample's input times its output gradient to the active places of some rows. */
+  /**
+   * Adds the outer product of each sample's output gradient and input to a range of rows in the
+   * target. The entries of pruned weights are set to zero.
+   */
   private void addProducts(float[] target, int from, int to) {
     Gradients byRow = new Gradients();
     byRow.list(layer.outGradient().values(), from * batch, to - from, batch, layer.in.samples(), 1);
@@ -190,14 +200,17 @@ final class DenseLinear extends DenseWeights {
     zeroPruned(target, from * pitch, (to - from) * pitch);
   }
 
-  /** The output gradients of a block that are not zero. After a ReLU, most are zero. */
+  /** Lists the non-zero output gradients of a block of rows, because a ReLU makes most zero. */
   private final class Gradients {
     private final int[] starts = new int[BLOCK * batch];
     private final float[] values = new float[starts.length];
     private final int[] ends = new int[Math.max(BLOCK, batch) + 1];
     private int lists;
 
-    /** Entry i of a list is {@code all[origin + list * listPitch + i * step]}. */
+    /**
+     * Builds the lists from the non-zero values. Candidate i of a list is {@code all[origin + list
+     * * listPitch + i * step]}.
+     */
     void list(float[] all, int origin, int lists, int listPitch, int length, int step) {
       this.lists = lists;
       for (int list = 0, next = 0; list < lists; list++) {
@@ -210,7 +223,9 @@ final class DenseLinear extends DenseWeights {
       }
     }
 
-    /** For each list, adds rows of {@code in} times its gradients to a row of sums. */
+    /**
+     * For each list, adds the rows of {@code in}, weighted by its gradients, to its row of sums.
+     */
     void addRuns(float[] in, int p, float[] sums, int o, int length) {
       Kernels now = layer.kernels();
       for (int list = 0; list < lists; list++) {

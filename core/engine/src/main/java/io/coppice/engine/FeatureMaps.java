@@ -6,17 +6,17 @@ import io.coppice.engine.nn.Shape;
 import java.util.Arrays;
 
 /**
- * A batch of feature maps as {@code [channel][row][column][sample]}, with a margin of zeros around
- * every map. The kernels need 1 sample or a multiple of four, so empty samples fill up the batch.
+ * A batch of feature maps, stored as {@code [channel][row][column][sample]}. The kernels need a
+ * batch of 1 or a multiple of 4, so the batch is filled up with padding samples.
  *
- * <p>Rounded maps have room for whole vectors after every row, so a convolution can write them.
- * Tight maps have no gaps between rows, so they are also the features of a linear layer.
+ * <p><em>Rounded</em> maps have slack after every row, so that a convolution can write whole SIMD
+ * vectors. <em>Tight</em> maps have no gaps, so a linear layer can read them as its input features.
  *
- * @param samples samples in the batch, without the empty ones
- * @param batch samples in the batch, with the empty ones
- * @param margin zeros around every map
- * @param rowPitch floats from a row to the next
- * @param planePitch floats from a map to the next
+ * @param samples the number of real samples
+ * @param batch the number of samples, including the padding samples
+ * @param margin the border of zeros around every map, which serves as a convolution's padding
+ * @param rowPitch the distance between two rows, in floats
+ * @param planePitch the distance between the maps of two channels, in floats
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record FeatureMaps(
@@ -28,13 +28,14 @@ record FeatureMaps(
     int planePitch,
     float[] values) {
 
-  /** Number of samples, including the empty ones. */
+  /** The batch size that the kernels need: 1, or the next multiple of 4. */
   static int paddedBatch(int samples) {
     return samples == 1 ? 1 : (samples + 3) / 4 * 4;
   }
 
   /**
-   * Maps with a margin and room after the rows, which are at least {@code rowPitch} floats apart.
+   * Allocates maps with a margin, and with slack after every row. The rows are at least {@code
+   * rowPitch} floats apart.
    */
   static FeatureMaps padded(Shape shape, int samples, Margin margin, int rowPitch) {
     int batch = paddedBatch(samples);
@@ -46,13 +47,13 @@ record FeatureMaps(
     return create(shape, samples, margin, pitch, plane);
   }
 
-  /** Maps without gaps between the rows. */
+  /** Allocates maps without gaps between rows or channels. */
   static FeatureMaps tight(Shape shape, int samples) {
     int run = shape.width() * paddedBatch(samples);
     return create(shape, samples, Margin.NONE, run, Math.multiplyExact(shape.height(), run));
   }
 
-  /** Maps without gaps between the rows, but with room for whole vectors after every map. */
+  /** Allocates maps without gaps between the rows, but with slack after each channel's map. */
   static FeatureMaps oneRunEach(Shape shape, int samples) {
     int run = shape.width() * paddedBatch(samples);
     int plane = Kernels.withSlack(Math.multiplyExact(shape.height(), run));
@@ -87,22 +88,22 @@ record FeatureMaps(
     return margin.equals(Margin.NONE) && planePitch == shape.height() * runLength();
   }
 
-  /** Whether there is room for whole vectors after every row. */
+  /** Whether every row is followed by enough slack to write it as whole SIMD vectors. */
   boolean isRounded() {
     return rowPitch >= margin.columns() * batch + Kernels.withSlack(runLength());
   }
 
-  /** The rows of a map. */
+  /** Views one channel's map as the rows of a matrix. */
   Rows rows(int channel) {
     return new Rows(values, row(channel, 0), rowPitch);
   }
 
-  /** Floats of a row, without margin and slack. */
+  /** The length of one row over all samples, in floats, without margin and slack. */
   int runLength() {
     return shape.width() * batch;
   }
 
-  /** Values without margin and slack. */
+  /** The number of floats in the whole batch, without margin and slack. */
   int size() {
     return shape.channels() * shape.height() * runLength();
   }
@@ -113,26 +114,29 @@ record FeatureMaps(
   }
 
   /**
-   * Index of a value's first sample.
+   * The array index of a value in the first sample. The other samples follow it directly.
    *
-   * @param value counted in row-major order
+   * @param value the value's row-major index in {@code [channel][row][column]}
    */
   int place(int value) {
     int y = value / shape.width() % shape.height();
     return row(value / shape.positions(), y) + value % shape.width() * batch;
   }
 
-  /** Reads {@code [sample][channel][row][column]}. The empty samples stay empty. */
+  /**
+   * Copies a batch in from {@code [sample][channel][row][column]}. Padding samples are untouched.
+   */
   void importSamples(float[] source) {
     importSamples(source, shape.size());
   }
 
   /**
-   * Reads {@code [sample][channel][row][column]}, with {@code pitch} floats from one sample to the
-   * next.
+   * Copies a batch in from {@code [sample][channel][row][column]}, where the samples are {@code
+   * pitch} floats apart.
    */
   void importSamples(float[] source, int pitch) {
-    if (isTight()) { // as for tables, where the loops below would take longer than the layers
+    if (isTight()) {
+      // A fast path for tabular data, where the loops below would take longer than the layers.
       for (int n = 0; n < samples; n++) {
         copy(source, n * pitch, 1, values, n, batch);
       }
@@ -153,14 +157,16 @@ record FeatureMaps(
     }
   }
 
-  /** Writes {@code [sample][channel][row][column]}, without the empty samples. */
+  /**
+   * Copies the batch out as {@code [sample][channel][row][column]}, without the padding samples.
+   */
   void exportSamples(float[] target) {
     exportSamples(target, shape.size());
   }
 
   /**
-   * Writes {@code [sample][channel][row][column]}, with {@code pitch} floats from one sample to the
-   * next.
+   * Copies the batch out as {@code [sample][channel][row][column]}, with the samples {@code pitch}
+   * floats apart.
    */
   void exportSamples(float[] target, int pitch) {
     if (isTight()) {
@@ -183,7 +189,7 @@ record FeatureMaps(
     }
   }
 
-  /** Copies one sample, whose values are a step apart. */
+  /** Copies one sample. The steps are the distances between its values in each array, in floats. */
   private void copy(float[] from, int p, int fromStep, float[] to, int q, int toStep) {
     int size = shape.size();
     if (batch == 1) {
@@ -195,16 +201,16 @@ record FeatureMaps(
     }
   }
 
-  /** Copies maps of the same shape in another form. */
+  /** Copies from maps of the same shape, which may have another memory layout. */
   void copyFrom(FeatureMaps source) {
     copyChannels(source, 0, 0, shape.channels());
   }
 
   /**
-   * Copies some channels of maps of the same size.
+   * Copies a range of channels from maps of the same height and width.
    *
-   * @param from the first of them in the source
-   * @param to the first of them in these maps
+   * @param from the first channel in the source
+   * @param to the first channel in these maps
    */
   void copyChannels(FeatureMaps source, int from, int to, int channels) {
     int run = runLength();
@@ -218,7 +224,7 @@ record FeatureMaps(
         });
   }
 
-  /** Adds maps of the same shape in any form. */
+  /** Adds maps of the same shape element-wise. They may have another memory layout. */
   void add(FeatureMaps summand) {
     Cores.forEachChannel(
         this,

@@ -3,15 +3,16 @@ package io.coppice.engine;
 import io.coppice.engine.nn.Shape;
 
 /**
- * How feature maps lie in memory.
+ * The memory layout of {@link FeatureMaps}.
  *
  * @param tight whether there are no gaps between the rows
- * @param margin zeros around every map, none in tight maps
- * @param rowPitch least number of floats from a row to the next; 0 for what margin and slack need
+ * @param margin the border of zeros around every map; none in tight maps
+ * @param rowPitch the least distance between two rows, in floats; 0 for just enough to hold margin
+ *     and slack
  */
 record Form(boolean tight, Margin margin, int rowPitch) {
 
-  /** No margin, and room for whole vectors after every row: what a convolution writes. */
+  /** What a convolution writes: no margin, but slack for whole SIMD vectors after every row. */
   static final Form ROUNDED = new Form(false, Margin.NONE, 0);
 
   /** No gaps: what a linear layer reads and writes. */
@@ -23,8 +24,8 @@ record Form(boolean tight, Margin margin, int rowPitch) {
   }
 
   /**
-   * Returns this form with rows as far apart as those of other maps, so that a convolution can take
-   * several at once.
+   * Returns this form with the row distance of the given maps, so that a convolution between the
+   * two can process several rows as one run.
    */
   Form inStepWith(FeatureMaps maps) {
     return tight ? this : new Form(false, margin, maps.rowPitch());
@@ -40,7 +41,10 @@ record Form(boolean tight, Margin margin, int rowPitch) {
     return tight ? maps.isTight() : maps.isRounded() && maps.margin().contains(margin);
   }
 
-  /** A form for the readers of both. Tight wins, since tight maps have no margin. */
+  /**
+   * A form for maps that two layers read, one in this form and one in the other. If either is
+   * tight, so is the result, because tight maps cannot have a margin.
+   */
   Form with(Form other) {
     return tight ? this : other.tight ? other : padded(margin.with(other.margin));
   }

@@ -2,7 +2,10 @@ package io.coppice.engine;
 
 import java.util.List;
 
-/** The product of a branch of values and a branch of factors, one for each value or channel. */
+/**
+ * Multiplies the output of one branch by that of a gate, as in squeeze-and-excitation. The gate
+ * yields one factor per value, or one per channel.
+ */
 final class GatedLayer extends BranchingLayer {
 
   private static final int VALUES = 0;

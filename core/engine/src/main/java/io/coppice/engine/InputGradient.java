@@ -4,30 +4,35 @@ import io.coppice.engine.kernels.Kernels;
 import java.util.Arrays;
 
 /**
- * The input gradient of a convolution. Every output pixel adds its channels' weights, times their
- * gradients, to the patch of the input that it was computed from. Most of these gradients are zero
- * after ReLU and max-pooling, and cost nothing.
+ * Computes a convolution's input gradient with the patch method. Each output value adds its kernel,
+ * times its gradient, to the patch of the input that it was computed from. A following ReLU or
+ * max-pooling makes most of these gradients zero, and those are skipped.
  */
 final class InputGradient {
 
   private final WeightedLayer layer;
   private final Window window;
 
-  /** {@code [output][row][column][input]}, with zeros after every row. */
+  /** The weights as {@code [output][row][column][input]}, with zeros after every kernel row. */
   private final float[] weights;
 
-  /** Floats of a kernel's row that has all inputs, and floats to the next one. */
+  /**
+   * The length of one kernel row over all input channels, and the distance between two rows, in
+   * floats.
+   */
   private final int rowLength;
 
   private final int kernelPitch;
 
-  /** {@code [sample][row][column][channel]}, with the input's padding. */
+  /**
+   * The input gradient as {@code [sample][row][column][channel]}, including the input's padding.
+   */
   private final float[] sums;
 
   private final int rowPitch;
   private final int samplePitch;
 
-  /** For the non-zero gradients of a row of output pixels, where their weights start. */
+  /** For each non-zero gradient in one output row, the index of its kernel in {@link #weights}. */
   private final int[] starts;
 
   private final float[] gradients;
@@ -52,9 +57,9 @@ final class InputGradient {
   }
 
   /**
-   * Writes the gradient.
+   * Writes the layer's input gradient.
    *
-   * @param values {@code [output][input][row][column]}
+   * @param values all weights as {@code [output][input][row][column]}, zero where pruned
    */
   void compute(float[] values) {
     Cores.split(
@@ -88,7 +93,7 @@ final class InputGradient {
     }
   }
 
-  /** Lists the non-zero gradients of a row, sample by sample and pixel by pixel. */
+  /** Lists the non-zero gradients of output row y, for each pixel of a range of samples. */
   private void collect(int y, int first, int end) {
     FeatureMaps by = layer.outGradient();
     int width = layer.out.shape().width();

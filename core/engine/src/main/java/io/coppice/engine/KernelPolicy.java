@@ -6,8 +6,8 @@ import io.coppice.engine.nn.LayerStack;
  * Chooses how each layer is computed: with its active weights only, or with all, by Coppice's
  * kernels or by ND4J. The choice never depends on measured times, so a seed gives the same model.
  *
- * @param crossover the density up to which the sparse kernels beat our dense ones. Below 0: no
- *     layer is sparse; from 1 on: all are
+ * @param crossover the density up to which the sparse kernels beat our dense ones. Below 0, no
+ *     layer is sparse; at 1 or above, all are
  * @param nd4j which layers may use ND4J
  */
 public record KernelPolicy(double crossover, Nd4jUse nd4j) {
@@ -22,16 +22,16 @@ public record KernelPolicy(double crossover, Nd4jUse nd4j) {
   /** The fastest of Coppice's own kernels for each layer. */
   public static final KernelPolicy DEFAULT = new KernelPolicy(0.45);
 
-  /** Every layer with all its weights. */
+  /** Computes every layer with the dense kernels, which also multiply the pruned weights. */
   public static final KernelPolicy DENSE = new KernelPolicy(-1);
 
-  /** Every layer with its active weights, whatever its density. */
+  /** Computes every layer with the sparse kernels, whatever its density. */
   public static final KernelPolicy SPARSE = new KernelPolicy(1);
 
   /** The density up to which the sparse kernels beat ND4J in large layers. */
   private static final double ND4J_CROSSOVER = 0.2;
 
-  // Loading ND4J takes a second or two and 100 MB, which smaller networks never earn back.
+  // Loading ND4J takes a second or two and 100 MB, which only pays off for larger networks.
   private static final int LARGE_PARAMETERS = 1_000_000;
   private static final long LARGE_MULTIPLICATIONS = 30_000_000;
 
@@ -71,9 +71,9 @@ public record KernelPolicy(double crossover, Nd4jUse nd4j) {
   }
 
   /**
-   * Whether ND4J computes a layer. The first layer that would gain loads it.
+   * Whether ND4J computes a layer. ND4J is loaded when the first layer would benefit from it.
    *
-   * @param isWide whether its matrices are large enough to gain
+   * @param isWide whether the layer's matrices are so large that ND4J is faster
    */
   boolean isNative(Window window, boolean isWide, double density) {
     boolean isWanted =

@@ -3,7 +3,7 @@ package io.coppice.engine;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Layers one after another. The output of an empty chain is its input, possibly flattened. */
+/** Runs layers one after another. The output of an empty chain is its input, possibly flattened. */
 final class LayerChain {
 
   private final FeatureMaps in;
@@ -42,10 +42,10 @@ final class LayerChain {
   }
 
   /**
-   * Prepares for training.
+   * Prepares for training, by allocating the gradient maps between the layers.
    *
-   * @param byInput takes the input gradient. Null if it is not needed; then layers before the first
-   *     that learns get none either
+   * @param byInput receives the chain's input gradient. If it is null, the backward pass stops at
+   *     the first layer with trainable parameters
    */
   void connect(FeatureMaps byInput) {
     inGradient = byInput;
@@ -67,8 +67,8 @@ final class LayerChain {
   }
 
   /**
-   * The layers' output gradients, from the last layer back, because a convolution's rows are as far
-   * apart as those that it reads.
+   * Allocates each layer's output gradient. It starts with the last layer, because a convolution's
+   * input gradient should have the same row distance as its output gradient.
    */
   private FeatureMaps[] gradients() {
     FeatureMaps[] maps = new FeatureMaps[layers.size()];
@@ -88,7 +88,7 @@ final class LayerChain {
         .anyMatch(part -> part instanceof WeightedLayer || part instanceof NormLayer);
   }
 
-  /** All layers that have no branches, in the order of their parameters. */
+  /** All layers, with each block replaced by the layers in its branches, in parameter order. */
   Stream<Layer> leaves() {
     return layers.stream().flatMap(LayerChain::within);
   }

@@ -6,25 +6,27 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The gradients of all weights of a linear layer, active or not, summed over the steps of a round.
+ * Sums the gradients of all weights of a linear layer, pruned or not, over the steps of a round.
  *
  * <p>A step's gradient is the product of its output gradients and its inputs. So each step only
- * keeps this pair, and one product over all samples of the round replaces one per step. Samples
- * without a gradient, like half of them after a ReLU, are skipped.
+ * stores these two, and one matrix product over all samples of the round replaces one per step.
+ * Zero gradients, such as the half that a ReLU blocks, are skipped.
  */
 final class LinearGradients {
 
-  /** Most samples of a round, since all their inputs and gradients are kept. */
+  /**
+   * The most samples in a round. It is limited because all their inputs and gradients are stored.
+   */
   static final int MAX_SAMPLES = 1 << 16;
 
-  /** Columns that are computed at a time. Their inputs stay in the first-level cache. */
+  /** The number of columns computed at a time, so that their inputs stay in the L1 cache. */
   private static final int WIDTH = 64;
 
   private final WeightedLayer layer;
   private final int rows;
   private final int columns;
 
-  /** Samples of a step, without and with the empty ones. */
+  /** The samples in a step: first without the padding samples, then with them. */
   private final int samples;
 
   private final int batch;
@@ -45,7 +47,7 @@ final class LinearGradients {
   }
 
   /**
-   * Keeps a step's pair.
+   * Stores copies of one step's inputs and output gradients.
    *
    * @throws IllegalStateException if {@link #MAX_SAMPLES} would be exceeded
    */
@@ -71,8 +73,7 @@ final class LinearGradients {
       return;
     }
     int all = inputs.size() * samples;
-    // For every output: the samples with a gradient, as their places in the block, and the
-    // gradients.
+    // For each output, list its non-zero gradients, and where their samples start in a block.
     int[] ends = new int[rows];
     int[] places = new int[Math.multiplyExact(rows, all)];
     float[] gradients = new float[places.length];
@@ -103,7 +104,10 @@ final class LinearGradients {
     forget();
   }
 
-  /** Lists an output's samples from index {@code next} on, and returns the index after the last. */
+  /**
+   * Lists one output's non-zero gradients over all steps, starting at index {@code next}. Returns
+   * the index after the last entry.
+   */
   private int collect(int row, int next, int[] places, float[] gradients) {
     int end = next;
     for (int step = 0; step < outGradients.size(); step++) {
@@ -118,7 +122,7 @@ final class LinearGradients {
     return end;
   }
 
-  /** Copies some columns of all inputs, sample after sample. */
+  /** Copies a range of columns of all stored inputs into a block, as {@code [sample][column]}. */
   private void pack(int column, int length, float[] block) {
     for (int step = 0; step < inputs.size(); step++) {
       float[] of = inputs.get(step);

@@ -3,12 +3,15 @@ package io.coppice.engine;
 import io.coppice.engine.kernels.SparseMatrix;
 import io.coppice.engine.nn.LayerSpec;
 
-/** A linear layer. It is always dense if a sparse matrix cannot have that many columns. */
+/**
+ * A fully connected layer. It is always dense if it has more inputs than {@link
+ * SparseMatrix#MAX_COLUMNS}.
+ */
 final class LinearLayer extends WeightedLayer {
 
   private static final int LARGE_WEIGHTS = 1 << 16;
 
-  /** Null in a network that only infers. */
+  /** Sums the gradients of all weights, pruned or not. Null in a network for inference only. */
   private final LinearGradients allGradients;
 
   LinearLayer(ChainBuilder builder, LayerSpec.Linear spec, FeatureMaps in, FeatureMaps out) {
@@ -28,8 +31,9 @@ final class LinearLayer extends WeightedLayer {
   }
 
   /**
-   * Dense training skips the gradients that are zero, so in a large layer it wins sooner. Without
-   * an input gradient, it saves more than sparse training does.
+   * The factor on the density up to which the sparse kernels are faster. It is below 1 when a large
+   * layer trains, because the dense kernels skip zero gradients. It is lower still if no input
+   * gradient is needed, because that saves the dense kernels more time than the sparse ones.
    */
   private double crossoverShare() {
     if (!isTraining() || window.weights() < LARGE_WEIGHTS) {

@@ -1,7 +1,7 @@
 package io.coppice.engine;
 
 /**
- * Zeros around every map.
+ * The border of zeros around every feature map, which serves as a convolution's padding.
  *
  * @param rows number of rows above and below
  * @param columns number of columns on the left and on the right
@@ -14,7 +14,7 @@ record Margin(int rows, int columns) {
     return rows >= other.rows && columns >= other.columns;
   }
 
-  /** A margin that contains both. */
+  /** The smallest margin that contains both this one and the other. */
   Margin with(Margin other) {
     return new Margin(Math.max(rows, other.rows), Math.max(columns, other.columns));
   }

@@ -9,9 +9,9 @@ import java.util.function.IntUnaryOperator;
  * Views parts of an array as a matrix. Each row consists of equally long runs, with gaps between
  * them. Rows may overlap, so a convolution's unfolded input (im2col) needs no memory of its own.
  *
- * @param start the index of a row's first value
- * @param runLength values of a run
- * @param pitch floats from a run to the next one of the same row
+ * @param start maps a row to the index of its first value
+ * @param runLength the length of one contiguous run, in floats
+ * @param pitch the distance between two runs of the same row, in floats
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record MatrixView(
@@ -33,7 +33,7 @@ record MatrixView(
         maps.rowPitch());
   }
 
-  /** Copies the tile that starts at a row and a column, row-major and without gaps. */
+  /** Copies a rectangular tile into native memory, row-major and without gaps. */
   void copyTile(int top, int height, int left, int width, MemorySegment target) {
     int skipped = left % runLength;
     int firstRun = left / runLength * pitch;

@@ -4,8 +4,8 @@ import io.coppice.engine.kernels.Kernels;
 import java.util.function.Supplier;
 
 /**
- * Max-pooling over squares of 2 x 2 pixels, including a ReLU right before it. The result is the
- * same, and there are four times fewer values to rectify.
+ * Max-pooling over 2 x 2 pixels, optionally fused with the ReLU before it. Applying the ReLU after
+ * pooling gives the same result, with a quarter of the values.
  */
 final class MaxPool2Layer extends Layer {
 
@@ -38,7 +38,9 @@ final class MaxPool2Layer extends Layer {
         });
   }
 
-  /** Rows and columns that fill no square keep the gradient zero. */
+  /**
+   * If height or width is odd, the last row or column is not pooled, so its gradient stays zero.
+   */
   @Override
   void backward(Collect collect) {
     Kernels now = kernels.get();

@@ -2,7 +2,7 @@ package io.coppice.engine;
 
 import io.coppice.engine.nn.LayerSpec;
 
-/** Max-pooling over any windows. They may overlap and reach into the padding. */
+/** Max-pooling with any window size and stride. Windows may overlap and reach into the padding. */
 final class MaxPoolLayer extends Layer {
 
   private final LayerSpec.MaxPool spec;
@@ -36,7 +36,7 @@ final class MaxPoolLayer extends Layer {
         });
   }
 
-  /** The first of a window's largest values, for every sample. */
+  /** Records where a window's maximum is, for every sample. In a tie, the first pixel wins. */
   private void pool(int c, int y, int x, int next) {
     int batch = in.batch();
     float[] values = in.values();
@@ -71,8 +71,8 @@ final class MaxPoolLayer extends Layer {
         c -> {
           int next = c * out.shape().positions() * batch;
           to.fill(c, 0);
-          // Input and gradient may have different margins, so the place is computed from the
-          // distance.
+          // The input and its gradient may have different margins, so the maximum's index in the
+          // input is converted to a row and an offset first.
           for (int y = 0; y < by.shape().height(); y++) {
             for (int x = 0; x < by.shape().width(); x++) {
               int g = by.row(c, y) + x * batch;

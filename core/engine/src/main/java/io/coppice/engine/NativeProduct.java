@@ -6,12 +6,15 @@ package io.coppice.engine;
  */
 record NativeProduct(MatrixView a, boolean transposesA, MatrixView b, boolean transposesB) {
 
-  /** Takes the result, one piece of a row at a time. It may change the values. */
+  /** Receives the result, one piece of a row at a time. It may overwrite the array. */
   interface Target {
     void accept(int row, int column, float[] values, int length);
   }
 
-  /** Each strip copies the whole other matrix again, so narrower ones would mostly copy. */
+  /**
+   * The least rows or columns in one thread's strip of the result. Each strip copies one whole
+   * factor again, so a narrower strip would spend most of its time copying.
+   */
   private static final int MIN_STRIP = 32;
 
   int rows() {
@@ -22,7 +25,7 @@ record NativeProduct(MatrixView a, boolean transposesA, MatrixView b, boolean tr
     return transposesB ? b.rows() : b.columns();
   }
 
-  /** The summands of each value. */
+  /** The inner dimension of the product: the number of terms summed for each value. */
   int depth() {
     return transposesA ? a.rows() : a.columns();
   }
@@ -41,9 +44,10 @@ record NativeProduct(MatrixView a, boolean transposesA, MatrixView b, boolean tr
   }
 
   /**
-   * Like {@link #compute}, for a target whose rows overlap.
+   * Like {@link #compute}, for a target whose rows overlap in memory.
    *
-   * @param together so many consecutive rows always go to the same thread
+   * @param together the size of the groups of consecutive rows that may overlap. Each group goes to
+   *     one thread
    */
   void computeByRows(int together, Target target) {
     split(rows(), together, (from, to) -> Nd4jTiles.multiply(this, from, to, 0, columns(), target));

@@ -16,15 +16,17 @@ final class NativeWeights extends DenseWeights {
   private final ConvolutionInput input;
   private final MatrixView unfolded;
 
-  /** Null if no earlier layer learns. */
+  /** Null if no input gradient is needed, because no earlier layer has trainable parameters. */
   private final ConvolutionInput inputGradient;
 
   private final MatrixView unfoldedGradient;
 
-  /** Null in a network that only infers. */
+  /** The weight gradient of the last step. Null in a network for inference only. */
   private final float[] gradient;
 
-  /** What the steps have collected for each weight. Null if nothing. */
+  /**
+   * Each weight's gradients or squared gradients, summed over steps. Null until some are collected.
+   */
   private float[] sums;
 
   NativeWeights(WeightedLayer layer, Window window) {

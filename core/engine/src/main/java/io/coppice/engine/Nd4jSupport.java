@@ -23,27 +23,33 @@ public final class Nd4jSupport {
 
   private static final String OFF = "coppice.without-nd4j";
 
-  /** About half for Java itself, and half for ND4J. */
+  /** The memory needed outside the heap: about half for the JVM itself, and half for ND4J. */
   private static final long OUTSIDE_HEAP_BYTES = 230L << 20;
 
-  /** The tiles, and the part of its buffer that OpenBLAS touches. */
+  /** Native memory per thread: its tiles, and the part of OpenBLAS's buffer that is touched. */
   private static final long THREAD_BYTES = 4L << 20;
 
   private static volatile Consumer<Diagnostic> listener = _ -> {};
 
-  /** Java initialises this class once, at its first use. */
+  /** A lazy holder: Java initialises this class once, at its first use. */
   private static final class Loaded {
     static final boolean IS_USABLE = !Boolean.getBoolean(OFF) && load();
   }
 
   private Nd4jSupport() {}
 
-  /** Sets who is told, besides the log, if ND4J is missing or faulty. That happens at most once. */
+  /**
+   * Sets a listener that is told if ND4J is missing or faulty, which is also logged. That happens
+   * at most once.
+   */
   public static void onFallback(Consumer<Diagnostic> user) {
     listener = user;
   }
 
-  /** A container that exceeds its memory is killed, which is worse than training slowly. */
+  /**
+   * The bytes by which the full heap plus ND4J would exceed the available memory; 0 or less if they
+   * fit. A container that exceeds its memory is killed, which is worse than training slowly.
+   */
   private static long missingBytes() {
     long device =
         ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getTotalMemorySize();
@@ -84,7 +90,8 @@ public final class Nd4jSupport {
     }
     Properties properties = System.getProperties();
     properties.putIfAbsent("org.nd4j.log.initialization", "false");
-    // With a limit derived from the heap, ND4J would collect garbage endlessly.
+    // Turn off JavaCPP's memory limits. By default they derive from the heap size, and ND4J would
+    // then trigger garbage collections endlessly.
     properties.putIfAbsent("org.bytedeco.javacpp.maxbytes", "0");
     properties.putIfAbsent("org.bytedeco.javacpp.maxphysicalbytes", "0");
     Optional<Diagnostic> fault =
@@ -100,7 +107,10 @@ public final class Nd4jSupport {
     listener.accept(notice);
   }
 
-  /** Compares a product with Java's, in each arrangement that layers use. Returns any fault. */
+  /**
+   * Tests the library's matrix product against plain Java, with each transposition that layers use.
+   * Returns a warning if the result is wrong or the library does not load.
+   */
   static Optional<Diagnostic> check(BiConsumer<NativeProduct, NativeProduct.Target> library) {
     try {
       return isRight(library, false, false)
@@ -129,8 +139,7 @@ public final class Nd4jSupport {
 
   private static boolean isRight(
       BiConsumer<NativeProduct, NativeProduct.Target> library, boolean ofA, boolean ofB) {
-    int n =
-        127; // leaves a remainder for every vector length, and is too large for BLAS's shortcuts
+    int n = 127; // not a multiple of any vector length, and too large for BLAS's shortcuts
     float[] a = wholeNumbers(n * n, 1);
     float[] b = wholeNumbers(n * n, 2);
     float[] actual = new float[n * n];
@@ -151,7 +160,7 @@ public final class Nd4jSupport {
     return true;
   }
 
-  /** Sums of small whole numbers are exact in any order. */
+  /** Returns random small integers, because their float sums are exact in any order. */
   private static float[] wholeNumbers(int count, long seed) {
     Random random = new Random(seed);
     return Numbers.floats(count, _ -> random.nextInt(-100, 100));

@@ -12,8 +12,8 @@ import org.nd4j.linalg.cpu.nativecpu.blas.CpuLevel3;
 import org.nd4j.linalg.factory.Nd4j;
 
 /**
- * Three ND4J arrays in which one thread multiplies tiles. No other class of the engine refers to
- * ND4J, so the library is loaded only with this one.
+ * Multiplies matrices tile by tile, in three ND4J arrays that one thread uses at a time. No other
+ * class of the engine refers to ND4J, so the library is loaded only with this one.
  *
  * <p>It extends ND4J's BLAS because the public {@code gemm} takes its sizes from the arrays. That
  * would need new native views for each shape, which only the garbage collector frees.
@@ -23,14 +23,17 @@ final class Nd4jTiles extends CpuLevel3 {
   /** The most rows and columns of a tile of the result. */
   static final int SIDE = 512;
 
-  /** The most summands that one call adds to each value. */
+  /** The largest inner dimension of one BLAS call. */
   private static final int DEPTH = 256;
 
-  /** Never freed. There are only as many as threads have multiplied at the same time. */
+  /**
+   * A pool of unused instances. They are never freed, but there are only as many as threads have
+   * multiplied at the same time.
+   */
   private static final Deque<Nd4jTiles> IDLE = new ConcurrentLinkedDeque<>();
 
   static {
-    Nd4j.factory().blas().setMaxThreads(1); // Cores splits the products, including the copying
+    Nd4j.factory().blas().setMaxThreads(1); // Cores parallelises instead, including the copying
   }
 
   private final INDArray a = Nd4j.createUninitializedDetached(DataType.FLOAT, SIDE * DEPTH);
@@ -66,7 +69,10 @@ final class Nd4jTiles extends CpuLevel3 {
     }
   }
 
-  /** A step of whole vectors that leaves no thin, and therefore slow, last tile. */
+  /**
+   * Returns a tile size of whole SIMD vectors that divides the length about evenly, because a thin
+   * last tile would be slow.
+   */
   private static int evenStep(int length, int most) {
     return Kernels.withSlack(Math.ceilDiv(length, Math.ceilDiv(length, most)));
   }
@@ -81,7 +87,7 @@ final class Nd4jTiles extends CpuLevel3 {
       char ofA = product.transposesA() ? 'T' : 'N';
       char ofB = product.transposesB() ? 'T' : 'N';
       float kept = done == 0 ? 0 : 1;
-      // BLAS is column-major, so it sees every tile transposed, and the factors change places.
+      // BLAS is column-major, so it sees every tile transposed. Hence the factors are swapped.
       sgemm('f', ofB, ofA, width, height, depth, 1, b, bPitch, a, aPitch, kept, result, width);
     }
     for (int row = 0; row < height; row++) {

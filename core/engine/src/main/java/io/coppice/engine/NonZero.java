@@ -1,8 +1,8 @@
 package io.coppice.engine;
 
 /**
- * Helps to collect non-zero values without a branch, which would often be mispredicted: write every
- * value, then move on by its flag.
+ * Helps to list non-zero values without a branch, which would often be mispredicted. The caller
+ * writes every value, and then advances its index by {@link #flag}.
  */
 final class NonZero {
 
@@ -10,7 +10,7 @@ final class NonZero {
 
   /** 0 for zero and minus zero, else 1. */
   static int flag(float value) {
-    // Without the sign, either the bits or their negative have the highest bit set.
+    // The shift drops the sign. For any other value than 0, bits or -bits has the top bit set.
     int bits = Float.floatToRawIntBits(value) << 1;
     return (bits | -bits) >>> 31;
   }

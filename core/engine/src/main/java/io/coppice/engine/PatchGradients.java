@@ -6,18 +6,23 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * The gradient of all weights of a convolution from patches of its input.
+ * Computes the gradient of all weights of a convolution with the patch method.
  *
- * <p>After ReLU and max-pooling most output pixels have gradient zero. Each of the others adds its
- * gradient times the patch of the input that it was computed from. For this the input is copied
- * with the channels of a pixel side by side, so that every row of a patch is one run.
+ * <p>A following ReLU or max-pooling makes the gradient of most output values zero. Each of the
+ * others adds its gradient times the patch of the input that it was computed from. The input is
+ * first copied to channels-last order, so that every row of a patch is contiguous.
  */
 final class PatchGradients {
 
-  /** Output channels that use a sample one after another, while it is in the caches. */
+  /**
+   * The number of output channels that process a sample in turn, while it is still in the cache.
+   */
   private static final int OUTPUTS_A_BLOCK = 16;
 
-  /** Small maps are grouped, so that a sum is not loaded and stored for a handful of pixels. */
+  /**
+   * Samples with small maps are grouped up to this many pixels, so that a sum is not loaded and
+   * stored for only a handful of pixels.
+   */
   private static final int PIXELS_A_GROUP = 128;
 
   private final WeightedLayer layer;
@@ -33,13 +38,13 @@ final class PatchGradients {
   private final int samplesAGroup;
   private final int groups;
 
-  /** Pixels of an output in a group of samples. */
+  /** The capacity of one list of gradients: one output channel's pixels in a group of samples. */
   private final int listSize;
 
-  /** A row of a patch, with slack. */
+  /** The distance between two kernel rows in the result, in floats, including the slack. */
   private final int gradientPitch;
 
-  /** One for each thread that has computed at the same time. */
+  /** A pool of unused buffers. It grows to the number of threads that compute at the same time. */
   private final Queue<Block> idle = new ConcurrentLinkedQueue<>();
 
   PatchGradients(WeightedLayer layer, Window window) {
@@ -57,7 +62,7 @@ final class PatchGradients {
     this.listSize = samplesAGroup * pixels;
   }
 
-  /** Number of gradients, with slack after every kernel row. */
+  /** The length of the array that {@link #compute} fills, with slack after every kernel row. */
   int size() {
     return window.outputs() * window.rows().size() * gradientPitch;
   }
@@ -120,7 +125,9 @@ final class PatchGradients {
       }
     }
 
-    /** Lists where an output channel has a gradient, for every group of samples. */
+    /**
+     * Lists an output channel's non-zero gradients and their patches, for every group of samples.
+     */
     private void collect(int output, int inBlock) {
       for (int group = 0; group < groups; group++) {
         int list = group * OUTPUTS_A_BLOCK + inBlock;
@@ -134,7 +141,7 @@ final class PatchGradients {
       }
     }
 
-    /** Appends one sample to a list, and returns the list's new end. */
+    /** Appends one sample's non-zero gradients to a list, and returns the list's new end. */
     private int collect(int output, int sample, int end) {
       FeatureMaps by = layer.outGradient();
       int batch = by.batch();
@@ -173,7 +180,7 @@ final class PatchGradients {
     }
   }
 
-  /** Index of a weight's gradient. */
+  /** Maps a weight's row-major index to the index of its gradient in the result. */
   int index(int weight) {
     int channel = window.input(weight);
     return (window.output(weight) * window.rows().size() + window.row(weight)) * gradientPitch

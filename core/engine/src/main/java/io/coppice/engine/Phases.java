@@ -4,9 +4,10 @@ import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.Axis;
 
 /**
- * Padded maps, split by the remainders of their rows and columns by the strides: {@code
- * [channel][row remainder][column remainder][row][column][sample]}. The pixels that a weight of a
- * strided convolution sees lie side by side in one part.
+ * A padded copy of feature maps for a strided convolution (polyphase decomposition). Each map is
+ * split into <em>phases</em> by its row and column indices modulo the strides: {@code [channel][row
+ * remainder][column remainder][row][column][sample]}. The pixels that one weight multiplies are
+ * then contiguous within each row of one phase.
  */
 final class Phases {
 
@@ -52,7 +53,7 @@ final class Phases {
     return rows * rowPitch;
   }
 
-  /** Floats of a row, without slack. */
+  /** The length of one row of a phase, in floats, without slack. */
   int runLength() {
     return columns * batch;
   }
@@ -61,7 +62,7 @@ final class Phases {
     move(maps, true);
   }
 
-  /** Joins the parts again, without the padding. */
+  /** Interleaves the phases back into the maps, and drops the padding. */
   void join(FeatureMaps maps) {
     move(maps, false);
   }
@@ -101,7 +102,7 @@ final class Phases {
     }
   }
 
-  /** Index of a pixel's first sample. Rows and columns count from those of the padding. */
+  /** The index of a pixel's first sample. Row and column are coordinates in the padded map. */
   int at(int channel, int row, int column) {
     int part = (channel * rowStride + row % rowStride) * columnStride + column % columnStride;
     return part * planePitch() + row / rowStride * rowPitch + column / columnStride * batch;

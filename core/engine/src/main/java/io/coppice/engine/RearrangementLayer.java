@@ -3,7 +3,10 @@ package io.coppice.engine;
 import io.coppice.engine.nn.LayerSpec;
 import java.util.Arrays;
 
-/** Moves values to other places. Outputs that take none stay zero. */
+/**
+ * Copies values to other positions, as in a reshape, transposition or padding. Outputs without a
+ * source stay zero.
+ */
 final class RearrangementLayer extends Layer {
 
   /** For every output value the index of its input value, -1 for none. Both in row-major order. */

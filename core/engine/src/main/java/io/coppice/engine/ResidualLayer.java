@@ -2,7 +2,7 @@ package io.coppice.engine;
 
 import java.util.List;
 
-/** The sum of two branches. */
+/** A residual block: adds the outputs of its two branches. */
 final class ResidualLayer extends BranchingLayer {
 
   ResidualLayer(FeatureMaps in, FeatureMaps out, List<LayerChain> branches) {

@@ -14,7 +14,7 @@ final class SampleNormLayer extends NormLayer {
   private final float[] scale = tensor(0);
   private final float[] bias = tensor(1);
 
-  /** Neighbouring values with the same scale and bias. */
+  /** The number of consecutive values that share a scale and a bias. */
   private final int sharing;
 
   /** The mean of each group and sample in the last forward pass. */
@@ -29,8 +29,8 @@ final class SampleNormLayer extends NormLayer {
   private final double[] meanProduct;
 
   /**
-   * @param weight the scales, which the biases follow
-   * @param groups number of groups of neighbouring values with statistics of their own
+   * @param weight the tensor of the scales; the biases follow it in the model
+   * @param groups the number of groups of consecutive values that each have their own statistics
    */
   SampleNormLayer(
       FeatureMaps in, FeatureMaps out, ParameterTensor weight, int groups, double epsilon) {
@@ -44,7 +44,7 @@ final class SampleNormLayer extends NormLayer {
     this.meanProduct = new double[mean.length];
   }
 
-  /** Index of the first sample's statistics for a value. */
+  /** The index of the first sample's statistics for the group that contains this value. */
   private int group(int value) {
     return value / groupSize() * in.batch();
   }
@@ -89,10 +89,10 @@ final class SampleNormLayer extends NormLayer {
   }
 
   /**
-   * A normalised value.
+   * Returns one sample's value after normalisation, before scale and bias.
    *
-   * @param place of the value's first sample in the input
-   * @param group of the value, as {@link #group} has it
+   * @param place the index of the value's first sample in the input
+   * @param group the value's group, as {@link #group} returns it
    */
   private double normal(int place, int group, int sample) {
     return (in.values()[place + sample] - mean[group + sample]) * inverseDeviation[group + sample];
@@ -121,7 +121,7 @@ final class SampleNormLayer extends NormLayer {
     }
   }
 
-  /** Mean and variance depend on every value of the group, too. */
+  /** Computes the input gradient, including the terms through the group's mean and variance. */
   private void inputGradient() {
     FeatureMaps by = outGradient();
     FeatureMaps to = inGradient();

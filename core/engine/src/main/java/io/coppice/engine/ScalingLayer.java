@@ -2,7 +2,7 @@ package io.coppice.engine;
 
 import io.coppice.engine.nn.LayerSpec;
 
-/** A constant factor and shift for every channel. */
+/** Multiplies each channel by a constant factor, and adds a constant shift. */
 final class ScalingLayer extends Layer {
 
   private final LayerSpec.Scaling spec;

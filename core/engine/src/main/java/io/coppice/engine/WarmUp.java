@@ -14,21 +14,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets networks use plain loops until Java has compiled the fast kernels. Before that, the Vector
- * API is far slower than they are. The two kinds of kernels may differ in the last bits.
+ * Lets networks use plain loops until the JIT compiler has optimised the Vector API kernels, which
+ * are far slower before that. The results of the two kinds of kernels may differ in the last bits.
  */
 public final class WarmUp {
 
   private static final Logger LOG = LoggerFactory.getLogger(WarmUp.class);
   private static final Kernels PLAIN = Kernels.scalar();
 
-  /** The usual batch. Other sizes take some other paths, which are compiled when they are used. */
+  /** The usual batch size. Other sizes take other code paths, which are compiled on use. */
   private static final int BATCH = 20;
 
-  /** On some processors the Vector API may never be twice as fast. */
+  /** Limits the warm-up, because on some processors the Vector API may never be twice as fast. */
   private static final int MAX_STEPS = 200;
 
-  /** Leaves the processor to the compiler. */
+  /** The pause between two steps, which leaves the processor to the JIT compiler. */
   private static final Duration PAUSE = Duration.ofMillis(50);
 
   private static final Executor THREAD = Thread.ofPlatform().daemon().name("warm-up")::start;
@@ -42,11 +42,11 @@ public final class WarmUp {
   }
 
   /**
-   * Switches all networks of the process to plain loops, and back once the others are faster.
+   * Switches all networks of the process to plain loops, and back once the Vector API is faster.
    *
-   * @param forImages false leaves out convolutions and sparse layers
-   * @param turn compiling begins when it is complete
-   * @return complete after the switch back
+   * @param forImages whether to also warm up convolutions and sparse layers
+   * @param turn the warm-up begins when this future completes
+   * @return a future that completes after the switch back
    */
   public static CompletableFuture<Void> start(boolean forImages, CompletableFuture<?> turn) {
     isPending = true;
@@ -54,10 +54,10 @@ public final class WarmUp {
   }
 
   /**
-   * Compiles the fast kernels while a program starts. Networks use them all the time, so a seed
-   * gives the same bits.
+   * Warms up the Vector API kernels in the background while a program starts. Unlike {@link
+   * #start}, it does not switch to plain loops, so a seed always gives the same bits.
    *
-   * @param forImages false leaves out convolutions and sparse layers
+   * @param forImages whether to also warm up convolutions and sparse layers
    */
   public static void ahead(boolean forImages) {
     THREAD.execute(() -> compile(forImages, () -> true));
@@ -68,7 +68,7 @@ public final class WarmUp {
     isPending = false;
   }
 
-  /** Trains a tiny network on both kinds of kernels, until the fast ones deserve their name. */
+  /** Trains a tiny network on both kinds of kernels, until the Vector API is twice as fast. */
   private static void compile(boolean forImages, BooleanSupplier isWanted) {
     try {
       Architecture tiny =

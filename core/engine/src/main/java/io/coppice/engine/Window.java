@@ -3,7 +3,8 @@ package io.coppice.engine;
 import io.coppice.engine.nn.Axis;
 
 /**
- * The windows of a convolution.
+ * The geometry of a convolution: its input and output channels, and how the kernel slides along
+ * rows and columns. Methods identify a weight by its row-major index.
  *
  * @param depthwise whether output channel c only sees input channel c
  */
@@ -14,12 +15,12 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
     return new Window(inputs, outputs, pixel, pixel, false);
   }
 
-  /** Pixels that the kernel sees. */
+  /** The number of positions in the kernel: its height times its width. */
   int pixels() {
     return rows.size() * columns.size();
   }
 
-  /** Weights of an output channel. */
+  /** The number of weights per output channel. */
   int weightsAnOutput() {
     return (depthwise ? 1 : inputs) * pixels();
   }
@@ -37,12 +38,12 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
     return depthwise ? output(weight) : weight / pixels() % inputs;
   }
 
-  /** The row that a weight sees, counted from the first row of the kernel. */
+  /** The input row that a weight reads, relative to the window's first row, with dilation. */
   int row(int weight) {
     return weight / columns.size() % rows.size() * rows.dilation();
   }
 
-  /** The column that a weight sees, counted from the first column of the kernel. */
+  /** The input column that a weight reads, relative to the window's first column, with dilation. */
   int column(int weight) {
     return weight % columns.size() * columns.dilation();
   }
@@ -51,7 +52,10 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
     return rows.stride() > 1 || columns.stride() > 1;
   }
 
-  /** Whether all channels of the pixels in a row of the kernel lie side by side in a patch. */
+  /**
+   * Whether the patch method applies. It needs each kernel row to cover a contiguous range of a
+   * channels-last input, which rules out dilated and depthwise convolutions.
+   */
   boolean seesPatches() {
     return !depthwise && rows.dilation() == 1 && columns.dilation() == 1;
   }

@@ -1,9 +1,9 @@
 package io.coppice.engine.kernels;
 
 /**
- * Where the gradients go that were summed over the steps of a round.
+ * An array that receives the parameters' gradients, after they were summed over steps of SGD.
  *
- * @param values in layout order; gradients are added to them
+ * @param values one value per parameter in layout order, to which the gradients are added
  * @param squared whether a parameter's sum is squared first
  * @param factor what the sum or its square is multiplied by
  */

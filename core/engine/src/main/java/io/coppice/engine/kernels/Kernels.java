@@ -4,17 +4,18 @@ package io.coppice.engine.kernels;
  * The arithmetic of layers. {@link VectorKernels} uses the Vector API. {@link ScalarKernels} has
  * plain loops for a Java runtime without that module.
  *
- * <p>Activations lie as {@code [channel][row][column][sample]}, the samples of a batch side by
- * side. So a shift by a pixel is a shift of a contiguous run, and one active weight of a
- * convolution is one multiply-add of two runs, whatever the pattern of the active weights. The same
- * memory is also the input of a linear layer. Sparse kernels never look at a pruned weight.
+ * <p>A <em>run</em> is a contiguous range of floats. Activations are stored as {@code
+ * [channel][row][column][sample]}, so one row of a map, with all samples, is one run. A shift by a
+ * pixel only moves the start of that run. Therefore one active weight of a convolution is one
+ * multiply-add of two runs, whatever the pattern of the active weights. The same memory is also the
+ * input of a linear layer. Sparse kernels never look at a pruned weight.
  *
- * <p>Kernels may read arrays and write runs up to {@link #SLACK} floats beyond their end. The
- * caller allocates that much more.
+ * <p>To work in whole SIMD vectors, kernels may read arrays and write runs up to {@link #SLACK}
+ * floats beyond their end. The caller allocates this extra room, which is called <em>slack</em>.
  */
 public interface Kernels {
 
-  /** Floats that a kernel may touch beyond the end of a run: those of the longest vector. */
+  /** The most floats that a kernel may touch beyond the end of a run: one 512-bit vector. */
   int SLACK = 16;
 
   /** The implementation for this Java runtime, chosen at the first call. */
@@ -27,7 +28,7 @@ public interface Kernels {
     return new ScalarKernels();
   }
 
-  /** A run's length with room for whole vectors. */
+  /** Rounds a length up to a multiple of {@link #SLACK}, so that it holds whole SIMD vectors. */
   static int withSlack(int length) {
     return (length + SLACK - 1) / SLACK * SLACK;
   }
@@ -60,10 +61,10 @@ public interface Kernels {
       Range maps);
 
   /**
-   * Like {@link #correlate}, with all weights.
+   * Like {@link #correlate}, but dense: it multiplies all weights, including the pruned ones.
    *
    * @param weights {@code [map][offset]}
-   * @param offsets into the input, the same for every map
+   * @param offsets each weight's offset into the input, the same for every output map
    */
   default void correlateAll(
       float[] weights,
@@ -92,7 +93,7 @@ public interface Kernels {
    * inPitch + i]} for k of map m.
    *
    * @param outGradient must be zero in the slack after every run
-   * @param gradient takes one value per active weight
+   * @param gradient receives one value per active weight
    */
   void correlateGradient(
       Taps taps,
@@ -106,8 +107,8 @@ public interface Kernels {
 
   /**
    * Adds weighted runs: {@code sums[o + i] += factors[j] * in[p + starts[j] + i]} for j from {@code
-   * from} to {@code to} and i below {@code length}. What follows the runs, up to {@link
-   * #withSlack}, may be added, too.
+   * from} to {@code to} and i below {@code length}. The kernel may round the length up to {@link
+   * #withSlack}, and so change the sums' slack.
    */
   void addRuns(
       int[] starts,
@@ -132,7 +133,7 @@ public interface Kernels {
    * A linear layer's forward pass, {@code y = W x + bias}.
    *
    * @param x {@code [columns][batch]}
-   * @param y takes {@code [rows][batch]}
+   * @param y receives {@code [rows][batch]}
    * @param batch 1 or a multiple of 4
    */
   void multiply(SparseMatrix matrix, float[] bias, float[] x, float[] y, int batch, Range rows);
@@ -142,7 +143,8 @@ public interface Kernels {
    *
    * @param xGradient {@code [columns][batch]}; null if it is not needed
    * @param batch 1 or a multiple of 4
-   * @param gradient takes the gradient of each active weight, in the order of the matrix's values
+   * @param gradient receives the gradient of each active weight, in the order of the matrix's
+   *     values
    * @param blocks the blocks of columns to compute. Other threads may compute the others
    */
   void backward(
@@ -192,7 +194,7 @@ public interface Kernels {
   /** Sets the values of a run to 0 where they are not active, even if they are NaN. */
   void mask(float[] values, boolean[] isActive, int from, int length);
 
-  /** The sum of {@code length} values. Four sums side by side do not wait for each other. */
+  /** The sum of {@code length} values. It uses four accumulators, so that additions can overlap. */
   default float sum(float[] values, int from, int length) {
     float s0 = 0;
     float s1 = 0;
@@ -213,7 +215,8 @@ public interface Kernels {
 
   /**
    * {@code out[r][i] = max(low, min(in[r][i], high))} for r below {@code rows} and i below {@code
-   * length}, row after row. What follows a row, up to {@link #withSlack}, may become 0.
+   * length}, row after row. The slack after an output row, up to {@link #withSlack}, may be set to
+   * 0.
    */
   void clip(Rows in, Rows out, int rows, int length, float low, float high);
 
@@ -230,11 +233,11 @@ public interface Kernels {
       float high);
 
   /**
-   * A row of max-pooling over 2 x 2 pixels.
+   * Computes one output row of max-pooling over 2 x 2 pixels.
    *
-   * @param upper where the upper row starts in {@code in}
-   * @param lower where the lower row starts
-   * @param pixels of the output row
+   * @param upper where the upper input row starts in {@code in}
+   * @param lower where the lower input row starts
+   * @param pixels the number of pixels in the output row
    * @param batch samples per pixel
    * @param relu whether a maximum below zero becomes zero
    */

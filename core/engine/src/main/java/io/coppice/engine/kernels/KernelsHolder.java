@@ -12,7 +12,9 @@ final class KernelsHolder {
 
   private KernelsHolder() {}
 
-  /** The module need not be in the boot layer: the command loads it later. */
+  /**
+   * Asks the class loader, because the command line loads the module after the JVM's boot layer.
+   */
   private static boolean hasVectorApi() {
     try {
       Class.forName("jdk.incubator.vector.FloatVector", false, Kernels.class.getClassLoader());

@@ -5,23 +5,23 @@ import static io.coppice.engine.kernels.VectorRuns.Q;
 import jdk.incubator.vector.FloatVector;
 
 /**
- * Sums of a vector's lanes in a defined order. The Vector API's own reduction does not define one,
- * and it does change once a method is compiled. Then the same training would not give the same
- * bits.
+ * Sums a SIMD vector's lanes in a fixed order. The Vector API's own reduction leaves the order
+ * open, and it does change once the JIT compiles a method. Training would then not be reproducible
+ * bit for bit.
  */
 final class Lanes {
 
   private Lanes() {}
 
   /**
-   * The sum of four lanes. Other vectors are folded first. A check here would meet both lengths,
-   * and the compiler would create an object per vector.
+   * Sums a vector of four lanes. Callers must {@link #fold} longer vectors first. If this method
+   * saw vectors of two lengths, the JIT compiler would allocate an object for each vector.
    */
   static float sum(FloatVector four) {
     return (four.lane(0) + four.lane(2)) + (four.lane(1) + four.lane(3));
   }
 
-  /** Adds a vector's lanes up to four. */
+  /** Reduces a vector to four lanes, by adding its groups of four. */
   static FloatVector fold(FloatVector v) {
     FloatVector four = (FloatVector) v.reinterpretShape(Q, 0);
     if (v.length() >= 8) {

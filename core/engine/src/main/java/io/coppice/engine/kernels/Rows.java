@@ -1,10 +1,10 @@
 package io.coppice.engine.kernels;
 
 /**
- * Rows of a matrix in an array.
+ * A view of an array as the rows of a matrix.
  *
- * @param origin index of the first row
- * @param pitch floats from a row to the next
+ * @param origin the index of the first row's first value
+ * @param pitch the distance between two rows, in floats
  */
 @SuppressWarnings("ArrayRecordComponent") // a view, never compared
 public record Rows(float[] values, int origin, int pitch) {

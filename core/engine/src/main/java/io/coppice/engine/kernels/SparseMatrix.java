@@ -7,18 +7,19 @@ import java.util.Arrays;
  * columns, so that a block's inputs and gradients stay in the first-level cache while all rows use
  * them.
  *
- * <p>A column index takes two bytes. Memory limits the speed, and this saves a quarter of it.
+ * <p>A column index takes two bytes. That saves a quarter of the memory traffic, which limits the
+ * speed.
  */
 public final class SparseMatrix {
 
   public static final int MAX_COLUMNS = 1 << Character.SIZE;
 
-  /** Inputs, and as many gradients, that fit into a first-level cache. */
+  /** The number of input floats that fit into the L1 cache together with their gradients. */
   private static final int FLOATS_A_BLOCK = 2560;
 
   /**
-   * Least mean number of a row's weights in a block. With fewer, loading and storing the sums would
-   * dominate.
+   * The least average number of weights per row and block. With fewer, loading and storing the sums
+   * would dominate.
    */
   private static final int WEIGHTS_A_BLOCK = 48;
 
@@ -98,7 +99,10 @@ public final class SparseMatrix {
     return rows;
   }
 
-  /** Number of blocks. Segment {@code block * rows + row} has a row's weights in one block. */
+  /**
+   * The number of column blocks. A <em>segment</em> holds one row's weights in one block, and has
+   * the number {@code block * rows + row}.
+   */
   public int blocks() {
     return (starts.length - 1) / rows;
   }

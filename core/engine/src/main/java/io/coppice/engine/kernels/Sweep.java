@@ -3,23 +3,25 @@ package io.coppice.engine.kernels;
 import java.util.Arrays;
 
 /**
- * How a convolution walks over its maps: row by row, each as one run of columns and samples.
+ * How a convolution walks over its maps: row by row, where each row is one contiguous run of
+ * columns and samples.
  *
- * @param rows of an output map
- * @param runLength floats of a row: columns x samples
- * @param inPitch floats from a row of the input to the next
- * @param outPitch floats from a row of the output to the next. At least {@link Kernels#withSlack}
- *     of the run if it is written, unless input and output have no gaps between rows. Then each
- *     output map needs that slack
- * @param outPlane floats from an output map to the next
+ * @param rows the number of rows in an output map
+ * @param runLength the length of a row in floats: columns x samples
+ * @param inPitch the distance between two input rows, in floats
+ * @param outPitch the distance between two output rows, in floats. If the output is written, it
+ *     must be at least {@link Kernels#withSlack} of the run length. Alternatively, input and output
+ *     have no gaps between rows, and each output map is followed by that slack
+ * @param outPlane the distance between two output maps, in floats
  */
 public record Sweep(int rows, int runLength, int inPitch, int outPitch, int outPlane) {
 
   /**
-   * All rows of a map as one run, if they have no gaps, or are short and equally far apart in input
-   * and output. This overwrites what lies between the rows of the output.
+   * Returns a sweep that treats all rows of a map as one run, or this sweep if that is not
+   * possible. Rows must be equally far apart in input and output, and either have no gaps or be
+   * short. The merged sweep overwrites the gaps between the output rows.
    *
-   * @param shortRun floats below which a run is short
+   * @param shortRun the length in floats below which a row counts as short
    */
   Sweep merged(int shortRun) {
     int run = (rows - 1) * inPitch + runLength;

@@ -1,21 +1,22 @@
 package io.coppice.engine.kernels;
 
 /**
- * The active weights of a convolution by output map, as compressed sparse rows. Their columns are
- * offsets into the padded input. Within a map they are ordered by input channel.
+ * The active weights (filter taps) of a convolution, as compressed sparse rows with one row per
+ * output map. In place of a column index, each weight has its offset into the padded input. Within
+ * a map, the weights are ordered by input channel.
  *
- * <p>They are cut into blocks of input channels, so that a block's input stays in the first-level
- * cache while all maps use it.
+ * <p>They are cut into blocks of input channels, so that a block's input stays in the L1 cache
+ * while all maps use it.
  */
 public final class Taps {
 
   /**
-   * Least mean number of a map's weights in a block. With fewer, loading and storing the sums would
-   * dominate.
+   * The least average number of weights per map and block. With fewer, loading and storing the sums
+   * would dominate.
    */
   private static final int WEIGHTS_A_BLOCK = 24;
 
-  /** A few rows of so many input channels fit into a first-level cache. */
+  /** The number of input channels of which a few rows fit into the L1 cache. */
   private static final int CHANNELS_A_BLOCK = 8;
 
   private final int maps;

@@ -59,7 +59,7 @@ interface VectorActivations extends VectorRuns {
     }
   }
 
-  /** Compares and blends, because min and max spend most of their time on NaN and minus zero. */
+  /** Uses compare and blend, because min and max spend most of their time handling NaN and -0. */
   @Override
   default void clip(Rows in, Rows out, int rows, int length, float low, float high) {
     int whole = S.loopBound(length);

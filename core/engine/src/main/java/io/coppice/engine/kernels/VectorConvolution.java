@@ -5,10 +5,10 @@ import jdk.incubator.vector.FloatVector;
 /** Convolution kernels on the Vector API. */
 interface VectorConvolution extends VectorRuns {
 
-  /** Runs of fewer floats do not fill a tile. */
+  /** Rows with fewer floats do not fill a tile, so they are merged into one run if possible. */
   int SHORT_RUN = 4 * L;
 
-  /** Tile after tile, so that a block's input stays in the first-level cache for all maps. */
+  /** Works tile by tile, so that a block's input stays in the L1 cache for all output maps. */
   @Override
   default void correlate(
       Taps taps,
@@ -44,7 +44,7 @@ interface VectorConvolution extends VectorRuns {
     }
   }
 
-  /** Four weights of a map at a time. They share the loads of the map's gradient. */
+  /** Computes four weights of a map at a time, so that they share the loads of its gradient. */
   @Override
   default void correlateGradient(
       Taps taps,
@@ -68,8 +68,11 @@ interface VectorConvolution extends VectorRuns {
   }
 
   /**
-   * @param last the map's last weight, which takes the place of missing ones
-   * @param lanes takes a vector per weight. Adding them up here would double the compiler's memory
+   * Computes the gradients of weights k to k + 3, each as a vector of partial sums.
+   *
+   * @param last the map's last weight, which is repeated if fewer than four are left
+   * @param lanes receives one vector per weight. Summing its lanes here would double the memory
+   *     that the JIT compiler needs
    */
   private static void fourGradients(
       Taps taps,

@@ -7,18 +7,19 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorSpecies;
 
 /**
- * Linear kernels on the Vector API. A pass over the weights takes two vectors of samples, one
- * vector and a quad, one vector, or a quad. So a batch of 20 takes one pass with both 16 and 8
- * lanes.
+ * The kernels of sparse linear layers, on the Vector API. The lanes of a vector are samples, and a
+ * <em>quad</em> is a vector of four lanes. One pass over the weights covers two vectors, a vector
+ * and a quad, one vector, or one quad. So the usual batch of 20 takes one pass with 16 lanes, and
+ * two with 8.
  *
- * <p>A call computes one row in one block. Java compiles a short method that is called often sooner
- * than a long loop.
+ * <p>Each call computes one row in one block, because the JIT compiles a short method that is
+ * called often sooner than a long loop.
  */
 interface VectorLinear extends VectorRuns {
 
   /**
-   * At most eight lanes for what is read and written again. Samples are not aligned, so longer
-   * vectors would often touch two cache lines.
+   * Vectors of at most eight lanes, for values that are read and written back. The samples are not
+   * aligned in memory, so longer vectors would often span two cache lines.
    */
   VectorSpecies<Float> H = S.length() > 8 ? FloatVector.SPECIES_256 : FloatVector.SPECIES_PREFERRED;
 
@@ -202,7 +203,9 @@ interface VectorLinear extends VectorRuns {
     a0.add(a1).intoArray(y, row * batch + n);
   }
 
-  /** Uses one pass for the usual batch of 20. */
+  /**
+   * Computes both gradients in one pass if the batch is two vectors and a quad: usually 20 samples.
+   */
   @Override
   default void backward(
       SparseMatrix m,

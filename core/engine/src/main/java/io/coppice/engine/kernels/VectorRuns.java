@@ -4,15 +4,16 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorSpecies;
 
 /**
- * Sums of weighted runs on the Vector API.
+ * Adds weighted runs (contiguous ranges of floats) with the Vector API. The convolution and dense
+ * kernels build on this.
  *
- * <p>A tile is a few vectors of a run. Their sums stay in registers while the summands go by, so
- * each factor is broadcast only once per tile. There is one method per size, because the compiler
- * would keep an array of vectors in memory.
+ * <p>A <em>tile</em> is a few consecutive vectors of a run. Its sums stay in registers while all
+ * terms are added, so each factor is broadcast only once per tile. There is one method per tile
+ * size, because the JIT compiler would keep an array of vectors in memory.
  */
 interface VectorRuns extends Kernels {
 
-  // The compiler only makes vector instructions if species and lengths are constant.
+  // The JIT compiler only emits SIMD instructions if species and lengths are constants.
   VectorSpecies<Float> S = FloatVector.SPECIES_PREFERRED;
   int L = S.length();
 
@@ -21,10 +22,10 @@ interface VectorRuns extends Kernels {
 
   int Q_LANES = 4;
 
-  /** Vectors of the largest tile. With a few temporaries they fit the 16 registers of AVX2. */
+  /** The number of vectors in the largest tile. With temporaries, they fit AVX2's 16 registers. */
   int TILE = 8;
 
-  /** Rows of a product that use a piece of the runs while it is in the cache. */
+  /** The number of rows of a product that reuse a piece of the input while it is in the cache. */
   int ROWS_A_BLOCK = 64;
 
   @Override
@@ -59,7 +60,7 @@ interface VectorRuns extends Kernels {
       }
       return;
     }
-    // In one array, the runs' pieces stay in the cache and need no checks of their bounds.
+    // Packed into one array, the input pieces stay in the cache and need no bounds checks.
     float[] pieces = new float[count * 2 * L];
     for (int first = 0; first < rows; first += ROWS_A_BLOCK) {
       int last = Math.min(first + ROWS_A_BLOCK, rows) - 1;
@@ -74,7 +75,8 @@ interface VectorRuns extends Kernels {
   }
 
   /**
-   * Like {@link #fourRows}, with the same bits, for a single sample. It would fill only one lane.
+   * The scalar version of {@link #fourRows} for a single sample, which would fill only one lane.
+   * The result has the same bits.
    */
   private static void fourDots(
       Rows factors, int row, int last, int[] starts, int count, float[] in, int p, Rows sums) {
@@ -107,11 +109,11 @@ interface VectorRuns extends Kernels {
   }
 
   /**
-   * Two vectors of four rows. At the edges a row or a vector is computed twice, with the same
-   * result, so one tile serves all sizes.
+   * Computes a tile of four rows by two vectors. At the edges, a row or a vector is computed twice
+   * with the same result, so that one tile serves all sizes.
    *
-   * @param last takes the place of missing rows
-   * @param second floats from the first vector to the second one
+   * @param last the last row, which is repeated if fewer than four are left
+   * @param second the distance from the first vector to the second one, in floats; 0 to repeat it
    */
   private static void fourRows(
       Rows factors, int row, int last, int count, float[] pieces, Rows sums, int i, int second) {

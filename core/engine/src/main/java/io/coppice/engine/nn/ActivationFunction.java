@@ -7,21 +7,21 @@ package io.coppice.engine.nn;
 public enum ActivationFunction {
   /** {@code a * x + b}, such as a rescaling of pixels. */
   LINE,
-  /** Between {@code a} and {@code b}, such as ReLU6. */
+  /** Clamps {@code x} between {@code a} and {@code b}, as ReLU6 does. */
   CLIP,
-  /** {@code a * x} below 0. */
+  /** {@code a * x} below 0, and otherwise {@code x}. */
   LEAKY_RELU,
-  /** {@code a * (exp(x) - 1)} below 0. */
+  /** {@code a * (exp(x) - 1)} below 0, and otherwise {@code x}. */
   ELU,
   SIGMOID,
   TANH,
-  /** The line {@code a * x + b} between 0 and 1. */
+  /** {@code a * x + b}, clamped between 0 and 1. */
   HARD_SIGMOID,
   /** {@code x} times a hard sigmoid (Howard et al., "Searching for MobileNetV3", 2019). */
   HARD_SWISH,
   /** {@code x * sigmoid(x)}, also called Swish. */
   SILU,
-  /** {@code x} times the normal distribution function of x. */
+  /** {@code x} times the standard normal cumulative distribution function at x. */
   GELU,
   /** {@link #GELU} approximated by a hyperbolic tangent. */
   GELU_TANH;
@@ -58,7 +58,7 @@ public enum ActivationFunction {
     };
   }
 
-  /** The derivative. At a kink, the one that PyTorch uses. */
+  /** The derivative at x. Where the function has a kink, it is the value that PyTorch uses. */
   public double slope(double x, double a, double b) {
     return switch (this) {
       case LINE -> a;

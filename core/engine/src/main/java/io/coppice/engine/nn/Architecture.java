@@ -9,7 +9,7 @@ import java.util.List;
 /**
  * A network: its name and its layers.
  *
- * @param stack computes one logit per class, or a single number
+ * @param stack the layers, which output one logit per class, or a single number for regression
  * @param onnx the ONNX graph that the layers were read from, without weights; null for one of
  *     Coppice's own networks
  */
@@ -119,7 +119,7 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
     return stack.input().width();
   }
 
-  /** Number of outputs: one per class, or 1 for a number. */
+  /** The number of outputs: one per class, or 1 for regression. */
   public int classes() {
     return stack.output().size();
   }
@@ -144,7 +144,10 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
         parameters.length);
   }
 
-  /** For every prunable layer, height x width of a convolution's output; 1 for a linear layer. */
+  /**
+   * For every prunable layer, the number of positions at which each weight is used: height x width
+   * of a convolution's output, or 1 for a linear layer.
+   */
   public int[] outputPositions() {
     return stack.outputPositions();
   }

@@ -5,11 +5,11 @@ import static io.coppice.common.Preconditions.checkArgument;
 import java.util.stream.IntStream;
 
 /**
- * How the windows of a convolution or a pool lie along one axis of the maps. There is no window
- * where it would exceed the padding. So a stride that does not divide the maps drops their last
+ * How the window of a convolution or pooling layer slides along one axis of the feature maps. A
+ * window never reaches beyond the padding, so a stride that does not fit evenly drops the last
  * pixels.
  *
- * @param size pixels that a window sees, at least 1
+ * @param size the kernel size in pixels, at least 1
  * @param stride pixels from one window to the next, at least 1
  * @param before pixels of padding before the maps, at least 0
  * @param after pixels of padding after the maps, at least 0
@@ -17,7 +17,7 @@ import java.util.stream.IntStream;
  */
 public record Axis(int size, int stride, int before, int after, int dilation) {
 
-  /** Every pixel is a window: what a 1-D convolution does along the other axis. */
+  /** Size 1 and stride 1, without padding. A 1-D convolution uses this for its other axis. */
   public static final Axis SINGLE = new Axis(1, 1, 0);
 
   public Axis {
@@ -36,28 +36,28 @@ public record Axis(int size, int stride, int before, int after, int dilation) {
     this(size, stride, padding, padding, 1);
   }
 
-  /** Pixels from the first that a window sees to the last, both included. */
+  /** The extent of a window in pixels, including the gaps that dilation leaves. */
   public int span() {
     return Math.addExact(Math.multiplyExact(size - 1, dilation), 1);
   }
 
-  /** Pixels of a map with its padding. */
+  /** The length of a map along this axis after padding, in pixels. */
   public int padded(int pixels) {
     return Math.addExact(Math.addExact(before, pixels), after);
   }
 
-  /** Number of windows along so many pixels of a map. 0 if there is no room for one. */
+  /** The output length for an input of this many pixels. 0 if not even one window fits. */
   public int windows(int pixels) {
     return padded(pixels) < span() ? 0 : (padded(pixels) - span()) / stride + 1;
   }
 
-  /** The first pixel that a window sees in a map, without the padding. */
+  /** The index of the first input pixel that a window sees, skipping any padding. */
   public int first(int window) {
     int start = window * stride - before;
     return start < 0 ? start + Math.ceilDiv(-start, dilation) * dilation : start;
   }
 
-  /** The pixel of a map after which a window sees nothing more. */
+  /** The exclusive end of a window in a map of this many pixels, not counting any padding. */
   public int end(int window, int pixels) {
     return Math.min(window * stride - before + span(), pixels);
   }

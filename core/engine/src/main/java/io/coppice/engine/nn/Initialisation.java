@@ -6,7 +6,7 @@ import java.util.function.DoubleSupplier;
 /** The distribution of a layer's initial weights. A seed gives the same bits on every machine. */
 public sealed interface Initialisation permits KaimingUniform, KaimingNormal {
 
-  /** What scales the weights. */
+  /** Whether the fan-in or the fan-out sets the scale of the weights. */
   enum Fan {
     /** The number of values that go into one output. */
     IN,

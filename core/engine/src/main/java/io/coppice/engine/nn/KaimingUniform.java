@@ -12,7 +12,7 @@ import java.util.function.DoubleSupplier;
  */
 public record KaimingUniform(double slopeSquared, Fan fan) implements Initialisation {
 
-  /** a = sqrt(5) over the inputs, b = 1/sqrt(fan in): the usual default of a layer. */
+  /** PyTorch's default for a layer: a = sqrt(5) with the fan-in, so b = 1/sqrt(fan in). */
   public static final KaimingUniform DEFAULT = new KaimingUniform(5, Fan.IN);
 
   @Override

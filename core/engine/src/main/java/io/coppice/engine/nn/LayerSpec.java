@@ -11,8 +11,8 @@ import java.util.function.DoubleSupplier;
 import java.util.stream.Stream;
 
 /**
- * What a layer is, not how it is computed: its parameters and the shape of its output. To add a
- * kind of layer, add a record here, and its computation in {@code engine.ChainBuilder}.
+ * Describes a layer by its parameters and the shape of its output, but does not compute it. To add
+ * a kind of layer, add a record here, and its computation in {@code engine.ChainBuilder}.
  */
 public sealed interface LayerSpec {
 
@@ -41,7 +41,7 @@ public sealed interface LayerSpec {
      * The initial values of one of the layer's tensors, in row-major order.
      *
      * @param role which tensor
-     * @param random the tensor's own stream
+     * @param random the tensor's own stream of random numbers
      */
     DoubleSupplier initialValues(ParameterTensor.Role role, Shape input, SplitMix64 random);
   }
@@ -132,7 +132,7 @@ public sealed interface LayerSpec {
           initialisation);
     }
 
-    /** Whether each output pixel sees only the input pixel at its place. */
+    /** Whether this is a 1 x 1 convolution with stride 1 and no padding. */
     public boolean isPointwise() {
       return rows.equals(Axis.SINGLE) && columns.equals(Axis.SINGLE);
     }
@@ -238,7 +238,7 @@ public sealed interface LayerSpec {
       return false;
     }
 
-    /** The identity: scale and variance 1, bias and mean 0. */
+    /** Starts as the identity: scale and running variance are 1, bias and running mean are 0. */
     @Override
     default DoubleSupplier initialValues(
         ParameterTensor.Role role, Shape input, SplitMix64 random) {
@@ -256,14 +256,14 @@ public sealed interface LayerSpec {
    * <p>Training uses the mean and the biased variance of the channel's values in the batch, at
    * least 2 of them. The running statistics follow: {@code running = (1 - momentum) x running +
    * momentum x batch}, with the batch's unbiased variance. Inference uses the running statistics.
-   * They are parameters, and are merged as such, but have no gradient.
+   * They have no gradient, but count as parameters, so they are aggregated like the weights.
    *
    * @param epsilon added to the variance
    * @param momentum share of a batch in the running statistics
    */
   record BatchNorm(String name, double epsilon, double momentum) implements Normalisation {
 
-    /** With PyTorch's defaults. */
+    /** Creates the layer with PyTorch's default epsilon and momentum. */
     public BatchNorm(String name) {
       this(name, 1e-5, 0.1);
     }
@@ -295,7 +295,7 @@ public sealed interface LayerSpec {
    * Normalisation of every sample by the means and variances of groups of neighbouring channels,
    * with a scale and a bias for each channel (Wu and He, "Group Normalization", 2018).
    *
-   * @param groups number of groups; it divides that of the channels
+   * @param groups the number of groups, which must divide the number of channels
    * @param epsilon added to the variance
    */
   record GroupNorm(String name, int groups, double epsilon) implements Normalisation {
@@ -321,7 +321,7 @@ public sealed interface LayerSpec {
   record Relu() implements LayerSpec {}
 
   /**
-   * A function of every single value.
+   * An element-wise activation function.
    *
    * @param a the function's first parameter; 0 if it has none
    * @param b the function's second parameter; 0 if it has none
@@ -359,15 +359,15 @@ public sealed interface LayerSpec {
     }
   }
 
-  /** The maximum of windows. Pixels of the padding are never the maximum. */
+  /** Max-pooling. Pixels of the padding are never the maximum. */
   record MaxPool(Axis rows, Axis columns) implements LayerSpec {
 
-    /** Squares, with the same stride and padding in both directions. */
+    /** Pools square windows, with the same stride and padding in both directions. */
     public MaxPool(int size, int stride, int padding) {
       this(new Axis(size, stride, padding), new Axis(size, stride, padding));
     }
 
-    /** Squares side by side. */
+    /** Pools square windows that do not overlap, without padding. */
     public MaxPool(int size) {
       this(size, size, 0);
     }
@@ -379,7 +379,7 @@ public sealed interface LayerSpec {
   }
 
   /**
-   * The mean of windows.
+   * Average pooling.
    *
    * @param countPadding whether pixels of the padding count, as zeros
    */
@@ -391,7 +391,7 @@ public sealed interface LayerSpec {
     }
   }
 
-  /** The mean of every channel. */
+  /** Averages each channel over all its pixels. */
   record GlobalAveragePool() implements LayerSpec {
 
     @Override
@@ -437,7 +437,7 @@ public sealed interface LayerSpec {
   }
 
   /**
-   * Axes in another order. Axis 0 is that of the channels, 1 of the rows, 2 of the columns.
+   * Permutes the axes. Axis 0 is the channels, 1 the rows, and 2 the columns.
    *
    * @param channels the input's axis that becomes that of the channels
    * @param rows the input's axis that becomes that of the rows
@@ -454,7 +454,7 @@ public sealed interface LayerSpec {
           columns);
     }
 
-    /** Whether this gives the axes the order back that they had before another transposition. */
+    /** Whether this transposition is the inverse of the other. */
     public boolean undoes(Transpose other) {
       int[] before = {other.channels, other.rows, other.columns};
       return before[channels] == 0 && before[rows] == 1 && before[columns] == 2;
@@ -477,7 +477,7 @@ public sealed interface LayerSpec {
     }
   }
 
-  /** Rows and columns of zeros around every map. None of them is negative. */
+  /** Pads every map with rows and columns of zeros. None of the four counts may be negative. */
   record Pad(int top, int bottom, int left, int right) implements Rearrangement {
 
     @Override
@@ -499,8 +499,8 @@ public sealed interface LayerSpec {
   }
 
   /**
-   * One logit z of a binary classifier as two, 0 and z. Their softmax is the sigmoid of z, so
-   * nothing else has to know of such classifiers.
+   * Expands the single logit z of a binary classifier to two logits, 0 and z. Their softmax gives
+   * the sigmoid of z, so no other code needs a special case for such classifiers.
    */
   record BinaryLogits() implements Rearrangement {
 
@@ -516,19 +516,19 @@ public sealed interface LayerSpec {
     }
   }
 
-  /** Several chains of layers that read the same values, and one result of all of them. */
+  /** A block of parallel branches that read the same input, and whose outputs are combined. */
   sealed interface Branching extends LayerSpec {
 
-    /** The chains. One without layers passes the input on. */
+    /** The layers of each branch. A branch without layers passes the input on unchanged. */
     List<List<LayerSpec>> branches();
 
     /** Returns a copy of this block with other branches. */
     Branching withBranches(List<List<LayerSpec>> others);
 
     /**
-     * The shape of the result.
+     * The shape of the block's output.
      *
-     * @param results of the branches
+     * @param results the output shape of each branch
      */
     Shape joined(List<Shape> results);
 
@@ -546,7 +546,7 @@ public sealed interface LayerSpec {
    * {@code body(x) + shortcut(x)} (He et al., "Deep Residual Learning for Image Recognition",
    * 2016).
    *
-   * @param shortcut none for the input as it is
+   * @param shortcut empty for the identity
    */
   record Residual(List<LayerSpec> body, List<LayerSpec> shortcut) implements Branching {
 
@@ -612,7 +612,7 @@ public sealed interface LayerSpec {
     }
   }
 
-  /** The channels of all branches, one branch after another. */
+  /** Concatenates the outputs of all branches along the channel axis. */
   record Concatenation(List<List<LayerSpec>> branches) implements Branching {
 
     public Concatenation {

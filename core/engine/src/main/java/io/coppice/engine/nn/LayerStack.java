@@ -11,9 +11,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Layers one after another, with the shapes between them and the layout of their parameters.
- * Parameters lie in the order of execution, those of a block's first branch before the others'.
- * Immutable.
+ * A sequence of layers, with the shapes between them and the layout of their parameters. Parameters
+ * are stored in the order of execution; within a block, branch after branch. Immutable.
  */
 public final class LayerStack {
 
@@ -76,7 +75,7 @@ public final class LayerStack {
     return layers.getFirst() instanceof LayerSpec.Scaling;
   }
 
-  /** Scales a sample as the first layers do. */
+  /** Applies the network's leading {@link LayerSpec.Scaling} layers to one sample, in place. */
   public void scaleInput(float[] sample) {
     int plane = sample.length / input().channels();
     for (LayerSpec layer : layers) {
@@ -132,8 +131,8 @@ public final class LayerStack {
   }
 
   /**
-   * Values that a network holds per sample: before the first layer and after every layer, including
-   * those inside blocks.
+   * The number of activations per sample: the input, and the output of every layer, including the
+   * layers inside blocks.
    */
   public long activations() {
     long sum = input().size();
@@ -147,7 +146,7 @@ public final class LayerStack {
     return sum;
   }
 
-  /** Multiplications of the convolutions and linear layers per sample, with zeros included. */
+  /** The multiplications per sample in the convolutions and linear layers, ignoring any pruning. */
   public long multiplications() {
     long sum = 0;
     for (Placed placed : parameterised) {

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * A training loss over the outputs of a network and what they should be: the number of a class, or
- * a scaled number.
+ * A training loss, which compares a network's outputs with their targets. A target is a class
+ * index, or a scaled number for regression.
  */
 public enum Loss {
 
@@ -16,14 +16,14 @@ public enum Loss {
   /** Cross-entropy of the softmax of the logits, mean over the batch. */
   SOFTMAX_CROSS_ENTROPY,
 
-  /** The square of the distance between output and scaled number, mean over the batch. */
+  /** The squared difference between output and scaled target, mean over the batch. */
   SQUARED_ERROR;
 
   /**
    * The loss summed over samples.
    *
    * @param logits {@code [samples, classes]}, row-major
-   * @param wanted one per sample
+   * @param wanted the target of each sample
    */
   public double sum(float[] logits, float[] wanted, int samples, int classes) {
     double sum = 0;
@@ -34,11 +34,11 @@ public enum Loss {
   }
 
   /**
-   * The gradient of the mean loss.
+   * The gradient of the batch's mean loss with respect to the logits.
    *
    * @param logits {@code [samples, classes]}, row-major
-   * @param wanted one per sample
-   * @param gradient takes the gradient, in the shape of the logits
+   * @param wanted the target of each sample
+   * @param gradient receives the gradient, in the shape of the logits
    */
   public void gradient(float[] logits, float[] wanted, int samples, int classes, float[] gradient) {
     for (int i = 0; i < samples; i++) {
@@ -47,8 +47,8 @@ public enum Loss {
   }
 
   /**
-   * The probability of a class: the softmax of the sample's logits, or the sigmoid of one logit if
-   * every class is its own question.
+   * The probability of a class: the softmax of the sample's logits, or the sigmoid of the class's
+   * logit for {@link #BCE_WITH_LOGITS}.
    *
    * @param logits of several samples, row-major
    * @param offset index of the sample's first logit
@@ -65,10 +65,10 @@ public enum Loss {
 
   /**
    * By how much training with class weights raises each logit (prior correction: King and Zeng,
-   * "Logistic Regression in Rare Events Data", 2001). For sigmoids of more than two classes, it is
-   * an approximation.
+   * "Logistic Regression in Rare Events Data", 2001). For {@link #BCE_WITH_LOGITS} with more than
+   * two classes, it is an approximation.
    *
-   * @param weights of each class, above 0
+   * @param weights the loss weight of each class, above 0
    * @param shares how frequent each class is
    */
   public List<Double> offsets(List<Double> weights, List<Double> shares) {

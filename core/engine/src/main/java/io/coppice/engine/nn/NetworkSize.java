@@ -5,9 +5,9 @@ import io.coppice.common.model.ParameterTensor;
 /**
  * The size of a network, or a limit for it.
  *
- * @param bytes of its parameters in a packed file: 1 for each weight of a convolution or linear
- *     layer, 4 for the scale of each of their outputs, and 4 for any other parameter
- * @param multiplications per answer
+ * @param bytes the size of its parameters in a packed file: 1 byte for each weight of a convolution
+ *     or linear layer, 4 for the scale of each of their outputs, and 4 for any other parameter
+ * @param multiplications per prediction
  */
 public record NetworkSize(long bytes, long multiplications) {
 

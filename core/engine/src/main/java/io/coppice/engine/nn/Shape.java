@@ -22,14 +22,14 @@ public record Shape(int channels, int height, int width) {
     return Math.multiplyExact(height, width);
   }
 
-  /** Maps of the same size. */
+  /** Returns a shape with the same height and width, but another number of channels. */
   public Shape withChannels(int others) {
     return new Shape(others, height, width);
   }
 
   /**
-   * Whether values in one shape can be read in the other: a signal of 6 channels and 100 values is
-   * also an image of 6 x 100 pixels.
+   * Whether two shapes are equal apart from axes of length 1, so that the same values fit both. For
+   * example, a signal of 6 channels and 100 steps is also an image of 6 x 100 pixels.
    */
   public boolean isLike(Shape other) {
     return lengths().equals(other.lengths());
