@@ -10,10 +10,13 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.Supplier;
 
-/** Lets an idle partner wait for any change with one request: of log, partners or relay. */
+/**
+ * Lets an idle partner wait with one long-polling request for any change: new records in the log, a
+ * change in the list of partners, or a restart of the relay.
+ */
 final class ChangeNotifier {
 
-  /** Other processes change the partners' files, so those must be read again. */
+  /** How often to read the partners' files again, because other processes change them. */
   private static final Duration LOOK = Duration.ofSeconds(1);
 
   private final String instance = UUID.randomUUID().toString();
@@ -27,7 +30,11 @@ final class ChangeNotifier {
     this.partners = partners;
   }
 
-  /** A word for the present state, as soon as it differs from one that was seen. */
+  /**
+   * Returns an opaque tag for the current state, as soon as it differs from the tag that the client
+   * has seen. After about {@link Wire#MAX_WAIT_SECONDS}, it returns the tag even if it is
+   * unchanged.
+   */
   String await(String seen) throws InterruptedException {
     for (int looks = 0; ; looks++) {
       Map<Place, Long> ends = tail.next();

@@ -49,15 +49,16 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 
 /**
- * Gives each client its share of the relay's connections, memory and time. A client is a partner,
- * or an address until it shows a token. Micronaut gets only whole, well-formed requests.
+ * Limits each client to its share of the relay's connections, memory and CPU time. A client is a
+ * partner, or an IP address (a <em>stranger</em>) until it shows a login token. Only complete,
+ * well-formed requests are passed on to Micronaut.
  */
 /*
- * Netty limits a single request. Nothing there limits what one client takes with many.
+ * Netty limits the size of a single request, but not what one client consumes with many.
  *
- * Time is a leaky bucket: all that a client does moves its "due" time on, and its next read or
- * request waits until then. So a flood slows down nobody but its sender. Closing a connection is
- * always safe, because clients repeat every request.
+ * CPU time is limited by a leaky bucket: everything that a client does has a price, which moves its
+ * "due" time forward, and its next read or request waits until then. So a flood slows down only its
+ * sender. Closing a connection is always safe, because clients retry every request.
  */
 final class ClientThrottle implements NettyServerCustomizer {
 
@@ -75,31 +76,43 @@ final class ClientThrottle implements NettyServerCustomizer {
   private static final long TURN = 20_000_000;
   private static final long BYTE = 100;
 
-  /** On top of that, for a byte of a request: it is copied, decoded and checked. */
+  /** The extra price per byte of a request body, because it is copied, decoded and checked. */
   private static final long UPLOAD = 100;
 
-  /** For a byte of the log that is read and hashed, whether it is sent or not. */
+  /** The price per byte of the log that is read and hashed, whether it is sent or not. */
   private static final long SCAN = 20;
 
   /** The price of a repeated commit, because the relay must search the log for it. */
   private static final long SEARCH = 200_000_000;
 
-  /** The client picks one, and others cost the relay many times as much. All clients have P-256. */
+  /**
+   * The TLS key exchanges on offer. The client picks one, and others would cost the relay many
+   * times as much CPU time. All clients support P-256.
+   */
   private static final String[] KEY_EXCHANGES = {"x25519", "secp256r1"};
 
   private static final int CORES = Runtime.getRuntime().availableProcessors();
 
-  /** TLS and HTTP have too many ways to waste time for a price each, so reads are measured. */
+  /**
+   * Measures the CPU time of each socket read, because TLS and HTTP offer too many ways to waste
+   * time to set a price for each.
+   */
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
-  /** How far a client may be ahead of its share without waiting, and behind it at all. */
+  /**
+   * The most unused time that a client can save up for a burst, and also the most debt that it may
+   * have before it is refused. In nanoseconds.
+   */
   private static final long SLACK = Duration.ofSeconds(3).toNanos();
 
   private static final Pattern REQUEST =
       Pattern.compile(
           "(GET|PUT|POST) /v1(/[\\w-]{1,64}){1,3}(\\?(?:[\\w=&,@-]|%\\p{XDigit}{2})*+)?");
 
-  /** Micronaut would act on others: it would unpack bodies, or parse them as forms. */
+  /**
+   * The only headers that are passed on. Others could make Micronaut decompress a body, or parse it
+   * as a form.
+   */
   private static final List<String> HEADERS =
       List.of("Authorization", "Connection", RelayClient.REPEATED_HEADER);
 
@@ -126,7 +139,7 @@ final class ClientThrottle implements NettyServerCustomizer {
   private final Path spools;
   private final Map<String, Client> clients = Caches.lru(20_000);
 
-  /** The least recently used first, as in the pools of partners. */
+  /** The connections of all unauthenticated clients, least recently used first. */
   private final Set<Connection> strangers = new LinkedHashSet<>();
 
   /** The total size of the responses in flight. */
@@ -150,7 +163,7 @@ final class ClientThrottle implements NettyServerCustomizer {
               @Override
               public void channelRead(ChannelHandlerContext context, Object accepted) {
                 if (tls.isPresent() && address((Channel) accepted).isTooFarBehind()) {
-                  ((Channel) accepted).unsafe().closeForcibly(); // before it costs anything
+                  ((Channel) accepted).unsafe().closeForcibly(); // before the TLS handshake
                 } else {
                   context.fireChannelRead(accepted);
                 }
@@ -159,7 +172,10 @@ final class ClientThrottle implements NettyServerCustomizer {
     return this;
   }
 
-  /** With IPv6, everybody has a network of 2^64 addresses. */
+  /**
+   * The client for a channel's IP address. IPv6 addresses are grouped by their /64 prefix, because
+   * one user has that whole network.
+   */
   private Client address(Channel channel) {
     byte[] ip = ((InetSocketAddress) channel.remoteAddress()).getAddress().getAddress();
     return client("@" + HexFormat.of().formatHex(ip, 0, Math.min(8, ip.length)), strangers);
@@ -169,7 +185,7 @@ final class ClientThrottle implements NettyServerCustomizer {
     return clients.computeIfAbsent(name, _ -> new Client(pool));
   }
 
-  /** Carries one request at a time. */
+  /** Throttles one connection, which may carry only one request at a time. */
   final class Connection extends ChannelDuplexHandler implements NettyServerCustomizer {
 
     private final Channel channel;
@@ -177,24 +193,26 @@ final class ClientThrottle implements NettyServerCustomizer {
     private Client client;
     private volatile long due = System.nanoTime();
 
-    /** What its address has paid for it. */
+    /**
+     * The nanoseconds charged to the IP address for this connection, which a partner may take over.
+     */
     private long paid;
 
     private long bytes;
 
-    /** The part of those bytes that is not on disk. */
+    /** The part of {@link #bytes} that belongs to the response, and is therefore held in memory. */
     private long answer;
 
-    /** Null between requests. */
+    /** The request line and headers of the current request. Null between requests. */
     private HttpRequest head;
 
     private ByteArrayOutputStream body;
     private int received;
 
-    /** Takes the place of the body if a partner writes: that may be large and slow. */
+    /** Holds the body of a partner's write on disk, because it may be large and arrive slowly. */
     private volatile Spool upload;
 
-    /** Why the disk has not taken the upload; null if it has. */
+    /** Why the upload could not be written to disk; null if it could. */
     private volatile IOException failure;
 
     private Connection(Channel channel) {
@@ -203,7 +221,8 @@ final class ClientThrottle implements NettyServerCustomizer {
       moveTo(address);
       channel.attr(CONNECTION).set(this);
       channel.closeFuture().addListener(_ -> leave()).addListener(_ -> dropUpload());
-      // A proxy that speaks TLS shares its connections among clients, so they must not wait.
+      // Without TLS, the relay is behind a proxy that shares its connections among clients.
+      // Delaying the reads of such a connection would slow down the wrong client.
       if (tls.isPresent()) {
         SSLEngine engine = tls.get().createSSLEngine();
         engine.setUseClientMode(false);
@@ -240,7 +259,7 @@ final class ClientThrottle implements NettyServerCustomizer {
       HttpObject part = (HttpObject) message;
       try {
         if (!channel.isOpen() || (part instanceof HttpRequest ? head != null : body == null)) {
-          context.close(); // no partner sends a request before it has the last answer
+          context.close(); // partners never pipeline requests
         } else if (part.decoderResult().isFailure()
             || (part instanceof HttpRequest next && !begin(next))) {
           refuse(context);
@@ -252,7 +271,7 @@ final class ClientThrottle implements NettyServerCustomizer {
       }
     }
 
-    /** Returns whether a relay knows such requests. */
+    /** Starts a request, and charges its client. Returns whether method and URI are well-formed. */
     private boolean begin(HttpRequest request) {
       head = request;
       body = new ByteArrayOutputStream();
@@ -281,8 +300,10 @@ final class ClientThrottle implements NettyServerCustomizer {
     }
 
     /**
-     * Returns a partner's price for a new connection. Partners may share an address, and some open
-     * a connection for each request. So both pay less than a stranger, unless the partner floods.
+     * Returns a partner's price for the TLS handshake of a new connection, and refunds what its IP
+     * address has paid. Partners may share an address, and some open a connection for each request,
+     * so the price is reduced. A partner that floods the relay pays in full, and there is no
+     * refund.
      */
     private long takeOverHandshake() {
       synchronized (ClientThrottle.this) {
@@ -293,7 +314,10 @@ final class ClientThrottle implements NettyServerCustomizer {
       }
     }
 
-    /** Keeps one byte more than is allowed, so {@link Request} can refuse it with a sentence. */
+    /**
+     * Appends a chunk of the body. It keeps one byte more than is allowed, so that {@link Request}
+     * notices the excess and can answer with an error message.
+     */
     private void add(ChannelHandlerContext context, HttpContent content) {
       boolean isUpload = client.pool != strangers && head.uri().startsWith("/v1/writes/");
       int text = client.pool == strangers ? Request.STRANGERS_BODY : Request.MAX_TEXT_BYTES;
@@ -361,7 +385,9 @@ final class ClientThrottle implements NettyServerCustomizer {
           message, message instanceof LastHttpContent ? sent.addListener(_ -> end()) : sent);
     }
 
-    /** The messages of TLS and HTTP quote what the client has sent, so they are not logged. */
+    /**
+     * Closes the connection without logging, because TLS and HTTP errors quote the client's input.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
       context.close();
@@ -393,7 +419,7 @@ final class ClientThrottle implements NettyServerCustomizer {
           client.bytes += more;
           bytes += more;
         }
-        pay(more * BYTE); // a refused answer has been read, too
+        pay(more * BYTE); // a refused answer has cost work, too
         return fits;
       }
     }
@@ -403,19 +429,22 @@ final class ClientThrottle implements NettyServerCustomizer {
       pay(more * SCAN);
     }
 
-    /** Charges for an upload as if it had been sent again. */
+    /** Charges for reading a stored upload again, at the same price as for sending it. */
     void reread(long more) {
       pay(more * (BYTE + UPLOAD));
     }
 
-    /** Whether all clients together hold much memory, as when a thousand slow ones read at once. */
+    /**
+     * Whether the responses in flight fill over an eighth of the heap, as when a thousand slow
+     * clients download at once.
+     */
     boolean isCrowded() {
       synchronized (ClientThrottle.this) {
         return answerBytes > Runtime.getRuntime().maxMemory() / 8;
       }
     }
 
-    /** Like {@link #hold}, for an answer. */
+    /** Like {@link #hold}, for the bytes of a response, which also count for {@link #isCrowded}. */
     boolean holdAnswer(long more) {
       synchronized (ClientThrottle.this) {
         boolean fits = hold(more);
@@ -447,7 +476,10 @@ final class ClientThrottle implements NettyServerCustomizer {
       }
     }
 
-    /** In a full pool, the client with the most connections loses its oldest. */
+    /**
+     * Assigns this connection to a client. If that overfills the client's pool, the client with the
+     * most connections in the pool loses its least recently used one.
+     */
     private void moveTo(Client next) {
       synchronized (ClientThrottle.this) {
         if (client != null) {

@@ -20,14 +20,15 @@ import java.util.Optional;
 import java.util.Properties;
 
 /**
- * What an operator keeps about its partners: a directory with the relay's address, its key, and who
- * was invited.
+ * The operator's directory for a coalition. It holds the relay's address, its TLS key, and the
+ * invited partners.
  *
- * @param address as partners know it, such as {@code https://fl.example.org:8443}
+ * @param address the relay's address as partners know it, such as {@code
+ *     https://fl.example.org:8443}
  */
 public record Coalition(Path directory, URI address) {
 
-  /** Where commands look for it. */
+  /** The directory that commands use if none is given. */
   public static final String DEFAULT_DIRECTORY = "coalition";
 
   public static final int DEFAULT_PORT = 8443;
@@ -78,8 +79,8 @@ public record Coalition(Path directory, URI address) {
   /**
    * The coalition in a directory, which is created if it is missing.
    *
-   * @param name the relay's name, or its whole address
-   * @throws UserError if the name is wrong, or the coalition has another one
+   * @param name the relay's host name, or its whole address
+   * @throws UserError if the name is malformed, or partners already know the relay by another one
    */
   public static Coalition in(Path directory, String name) {
     URI address = address(name);
@@ -130,8 +131,9 @@ public record Coalition(Path directory, URI address) {
   }
 
   /**
-   * Tells the commands of the operator where the log is. The ports of an embedded broker differ
-   * after each start. The file may hold passwords.
+   * Writes {@code cluster.properties}, from which the operator's commands learn how to reach Kafka.
+   * They need it because an embedded broker has new ports after each start. The file may hold
+   * passwords.
    */
   public void writeCluster(ClusterConfig cluster) {
     Path file = directory.resolve("cluster.properties");
@@ -153,7 +155,10 @@ public record Coalition(Path directory, URI address) {
     }
   }
 
-  /** Only those who can read this directory can evaluate in the operator's name. */
+  /**
+   * Writes the key and login settings of the operator's Python evaluator. So only those who can
+   * read this directory can evaluate models in the operator's name.
+   */
   private Coalition admitEvaluator() throws IOException {
     Path key = directory.resolve(EVALUATOR_KEY);
     if (!Files.exists(key)) {
@@ -163,7 +168,7 @@ public record Coalition(Path directory, URI address) {
         new Membership(
             address.toString(),
             Partners.EVALUATOR,
-            key.getFileName(), // the directory may have another path in a container
+            key.getFileName(), // relative, because a container may mount it elsewhere
             Optional.of(key().certificate()),
             Optional.empty());
     WholeFile.writeSecret(
@@ -192,7 +197,7 @@ public record Coalition(Path directory, URI address) {
   public void keepSchema(String runId, Optional<Path> schema) throws IOException {
     Path copy = Files.createDirectories(directory.resolve(SCHEMAS)).resolve(runId);
     if (schema.isEmpty()) {
-      WholeFile.delete(copy); // a run that was lost in a restore may have had this id
+      WholeFile.delete(copy); // left by a run with this id that a restore has lost
     } else {
       WholeFile.write(copy, file -> Files.write(file, Files.readAllBytes(schema.get())));
     }
@@ -206,7 +211,7 @@ public record Coalition(Path directory, URI address) {
         .anyMatch(file.toAbsolutePath().normalize().toString()::equals);
   }
 
-  /** Remembers that answer. */
+  /** Records that the operator accepts these files without a privacy guarantee. */
   public void acceptUnprotected(List<Path> files) throws IOException {
     Files.write(
         directory.resolve(UNPROTECTED),
@@ -221,7 +226,7 @@ public record Coalition(Path directory, URI address) {
         directory.resolve("partners"), address.toString(), directory.resolve(EVALUATOR_KEY));
   }
 
-  /** The relay's key; created with the first call. */
+  /** The relay's TLS key and certificate. The first call creates them. */
   public ServerKey key() {
     return ServerKey.in(directory.resolve(KEY), address.getHost());
   }

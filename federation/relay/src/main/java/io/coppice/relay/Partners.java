@@ -32,16 +32,16 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The partners that were invited: a file for each, which holds public keys only. Relays that share
- * the directory know the same partners.
+ * The register of invited partners: a directory with one file per partner, which holds public keys
+ * only. Relays that share the directory know the same partners.
  *
- * @param directory created with the first partner
- * @param address of the relay, as partners know it
- * @param evaluatorKey the key of {@link #EVALUATOR}
+ * @param directory created with the first invitation
+ * @param address the relay's address, as partners know it
+ * @param evaluatorKey the key file of {@link #EVALUATOR}
  */
 public record Partners(Path directory, String address, Path evaluatorKey) {
 
-  /** End of the names of partners' agents. No partner's name ends like this. */
+  /** The suffix that turns a partner's name into its agent's. No partner's name may end with it. */
   private static final String AGENT = Voucher.agentOf("");
 
   /**
@@ -50,10 +50,12 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
    */
   static final String EVALUATOR = "the evaluator";
 
-  /** End of the files with the runs that a partner misses. */
+  /**
+   * The suffix of the files that list the runs of which a partner has seen more than the log has.
+   */
   private static final String LOST = ".lost";
 
-  /** End of the files with a partner's {@link NoiseTerms}. */
+  /** The suffix of the files that hold a partner's {@link NoiseTerms}. */
   private static final String NOISE = ".noise";
 
   private static final String AFTER_RESTORE =
@@ -62,20 +64,23 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
   /** How long an invitation is valid. */
   private static final int VALID_DAYS = 14;
 
-  /** By name and content. Each request reads its partner's file, so a withdrawal counts at once. */
+  /**
+   * Caches parsed files by name and content. Each request still reads its partner's file, so that a
+   * withdrawal takes effect at once.
+   */
   private static final Map<List<String>, Partner> PARSED = Caches.lru(4096);
 
   /**
    * An invited partner.
    *
-   * @param invitation the key of the invitation
-   * @param expires its last day, in UTC
+   * @param invitation the public key of the invitation
+   * @param expires the last day on which the invitation is valid, in UTC
    * @param agent the partner's agent, which has the partner's key; empty until the partner joins
    */
   public record Partner(
       String name, ByteBuffer invitation, LocalDate expires, Optional<TrustedKey> agent) {}
 
-  /** All partners by name. */
+  /** All partners, sorted by name. */
   public List<Partner> all() {
     if (!Files.isDirectory(directory)) {
       return List.of();
@@ -92,7 +97,10 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
     }
   }
 
-  /** Keeps the runs of which a partner has seen more than the log has, one in each line. */
+  /**
+   * Stores a partner's report of the runs of which it has seen more than the log now has, as after
+   * a restore from a backup. The report has one run id per line.
+   */
   synchronized void noteLost(String name, String lines) throws IOException {
     List<String> runs = lines.lines().filter(LogKeys::isName).toList();
     if (!runs.equals(lost(name))) {
@@ -100,7 +108,10 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
     }
   }
 
-  /** The runs that each partner misses in the log, if any. It refuses their names. */
+  /**
+   * For each partner that has reported some, the runs whose records the log has lost. The partner
+   * refuses new runs with these ids.
+   */
   public Map<String, List<String>> lost() throws IOException {
     Map<String, List<String>> lost = new TreeMap<>();
     for (Partner partner : all()) {
@@ -124,13 +135,15 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
     }
   }
 
-  /** What a partner has said last about noise; empty if its version says nothing. */
+  /**
+   * The terms for differential privacy that a partner reported last; empty if it has reported none.
+   */
   public Optional<NoiseTerms> terms(String name) throws IOException {
     Path file = directory.resolve(name + NOISE);
     return Files.exists(file) ? NoiseTerms.parse(Files.readString(file)) : Optional.empty();
   }
 
-  /** Who may log in with this name. */
+  /** Finds a user who may log in: a partner, or the operator's evaluator. */
   Optional<Partner> findUser(String name) {
     if (!name.equals(EVALUATOR)) {
       return find(name);
@@ -172,7 +185,8 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
    * Invites a partner. A partner that has lost its key can be invited again; then its old key no
    * longer counts.
    *
-   * @param certificate of the relay in base64; empty if a public authority vouches for it
+   * @param certificate the relay's TLS certificate in base64; empty if a public authority vouches
+   *     for it
    * @throws UserError if the name is not allowed
    */
   public Invitation invite(String name, Optional<String> certificate) throws IOException {
@@ -201,11 +215,13 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
   }
 
   /**
-   * Takes the key of a partner that redeems its invitation. The same key may come again: the first
-   * answer may have been lost, or the partner has a newer voucher for its agent.
+   * Redeems an invitation, and registers the partner's key. A repeat with the same key is allowed,
+   * because the first response may have been lost, or the partner may have a newer {@link Voucher}
+   * for its agent.
    *
-   * @param line of its agent
-   * @param signature of the invitation's key
+   * @param line the partner's agent, as a line of a trusted-keys file
+   * @param signature the invitation key's signature over that line and the relay's address, in
+   *     base64
    */
   synchronized void redeem(String line, String signature) throws IOException {
     TrustedKey agent = agent(line);
@@ -237,7 +253,10 @@ public record Partners(Path directory, String address, Path evaluatorKey) {
     write(new Partner(partner.name(), partner.invitation(), partner.expires(), Optional.of(agent)));
   }
 
-  /** An agent must not have a name that another partner or its agent may have. */
+  /**
+   * Parses and verifies an agent's line. The agent's name must derive from its partner's, so that
+   * it cannot take the name of another partner or agent.
+   */
   private static TrustedKey agent(String line) {
     try {
       TrustedKey agent = TrustedKeysFile.parse("", line);

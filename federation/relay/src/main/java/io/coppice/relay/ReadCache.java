@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.SequencedMap;
 
 /**
- * Keeps the records that were just read for an index, because the partner asks for their values
- * next. Also keeps digests, which all keepers need. Indexes are never answered from here, so the
- * log still decides which records exist.
+ * Caches the records that were just read for an index, because the partner asks for their values
+ * next. It also caches the values' digests, because all keepers need the same ones. Indexes are
+ * never answered from here, so the log still decides which records exist.
  */
 final class ReadCache {
 
@@ -21,7 +21,7 @@ final class ReadCache {
 
   private record Position(Place place, long offset) {}
 
-  /** A restored log uses its offsets again, but with later timestamps. */
+  /** Identifies a record. It includes the timestamp, because a restored log reuses offsets. */
   private record Version(Position position, long timestamp) {}
 
   /** A record, and how many of the reads that found it have not sent its value yet. */
@@ -55,8 +55,8 @@ final class ReadCache {
   }
 
   /**
-   * Drops a record once every reader has got it, so that a retry asks the log, which may have
-   * archived it.
+   * Notes that one reader has got a record's value, and drops the record after the last reader. A
+   * retry then asks the log, from which the record may have been archived meanwhile.
    */
   synchronized void sent(Entry entry) {
     Held held = records.get(position(entry));

@@ -29,15 +29,16 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Reads the log for all partners: the newest records once, older ones through a few readers. A
- * partner has at most one reader at a time, and nobody waits for new records with one.
+ * Reads the log for all partners. The newest records are read from Kafka once, and served from
+ * memory. Older ones come through a small pool of Kafka consumers. A partner borrows at most one
+ * consumer at a time, and never holds it while waiting for new records.
  */
 final class Reads implements AutoCloseable {
 
-  /** Partners that read older records at the same time. The others wait for their turn. */
+  /** The number of consumers for older records. Further partners wait for their turn. */
   private static final int READERS = 4;
 
-  /** An empty answer is right, too: the partner asks again. */
+  /** The longest wait for older records. An empty response is harmless: the partner asks again. */
   private static final Duration OLD_RECORDS = Duration.ofSeconds(1);
 
   private static final Fetched NOTHING = new Fetched(List.of(), Map.of(), 0);
@@ -53,24 +54,28 @@ final class Reads implements AutoCloseable {
       new ArrayBlockingQueue<>(READERS, true);
   private final Map<String, Lock> turns = new ConcurrentHashMap<>();
 
-  /** Each partner's last reader, which has probably read ahead what the partner asks for next. */
+  /**
+   * The consumer that each partner used last. It has probably prefetched the partner's next
+   * records.
+   */
   private final Map<String, RecordSource> lastReaders = new ConcurrentHashMap<>();
 
   private final LogTail tail;
   private final RestartingWorker<RestartingWorker.Work> follower;
 
   /**
-   * @param news sees each new record before partners do
+   * @param news is called with each new record, before partners can read it
    */
   Reads(ClusterConfig cluster, Consumer<Entry> news, Counter failures) {
-    // Kafka's client reads ahead. At the end of a partition, its next user would wait for that.
+    // Kafka's consumer prefetches. At the end of a partition, that fetch blocks the consumer's next
+    // user, so its wait is kept short.
     this.kafka = Transport.of(cluster.withFetchWait(1));
     for (int r = 0; r < READERS; r++) {
       readers.add(Optional.empty());
     }
     this.tail = borrow("", LogTail::atEnd);
     tail.next().keySet().forEach(place -> partitions.merge(place.topic(), 1, Integer::sum));
-    // Follows the log from where the last attempt has stopped.
+    // After a failure, the next attempt resumes where the last one stopped.
     Supplier<RestartingWorker.Work> attempts =
         () ->
             new RestartingWorker.Work() {
@@ -123,7 +128,10 @@ final class Reads implements AutoCloseable {
     return newest.isPresent() ? newest.get() : older(partner, from, atMost);
   }
 
-  /** Adds what is in memory, so that no partition waits for the older records of another. */
+  /**
+   * Reads older records from Kafka. It adds the other partitions' newest records from memory, so
+   * that they do not wait while one partition catches up.
+   */
   private Fetched older(Partner partner, Map<Place, Long> from, Duration atMost)
       throws InterruptedException {
     Map<Place, Long> old = new HashMap<>(from);

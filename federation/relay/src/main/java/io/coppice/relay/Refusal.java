@@ -2,14 +2,14 @@ package io.coppice.relay;
 
 import java.util.Locale;
 
-/** An answer other than 200. The message is one sentence for the user. */
+/** Ends a request with an HTTP error status. The message is one sentence for the user. */
 final class Refusal extends RuntimeException {
 
   private final int status;
   private final boolean loginHelps;
 
   private Refusal(int status, boolean loginHelps, String sentence) {
-    super(sentence, null, false, false); // an answer, not a fault
+    super(sentence, null, false, false); // no stack trace, because this is not a bug
     this.status = status;
     this.loginHelps = loginHelps;
   }
@@ -18,7 +18,7 @@ final class Refusal extends RuntimeException {
     return new Refusal(status, false, String.format(Locale.ROOT, sentence, values));
   }
 
-  /** The client is to log in again. */
+  /** A refusal that tells the client to log in again. */
   static Refusal login(String sentence) {
     return new Refusal(403, true, sentence);
   }

@@ -11,7 +11,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code coppice relay}. */
+/** The command {@code coppice relay}, which runs the relay as a process of its own. */
 @Command(name = "relay", mixinStandardHelpOptions = true, sortOptions = false)
 public final class RelayProgram extends Program {
 

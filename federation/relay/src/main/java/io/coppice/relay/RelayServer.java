@@ -60,43 +60,46 @@ import org.slf4j.LoggerFactory;
  *  GET  /v1/challenge                               something to sign
  *  POST /v1/login                                   partner, challenge, signature -> token
  *  POST /v1/partners                                redeems an invitation
- *  GET  /v1/partners                                all partners, with the lines of their agents
- *  PUT  /v1/lost                                    runs of which the partner has seen more
- *  PUT  /v1/noise                                   what the partner asks of runs: NoiseTerms
+ *  GET  /v1/partners                                all partners, with their agents' public keys
+ *  PUT  /v1/lost                                    runs whose records the log has lost
+ *  PUT  /v1/noise                                   the partner's terms for differential privacy
  *  GET  /v1/log                                     topics with their numbers of partitions
- *  GET  /v1/news/{seen}                             another word, when log or partners change
+ *  GET  /v1/news/{seen}                             a new tag, once log or partners change
  *  GET  /v1/schemas/{id}                            a schema
  *  GET  /v1/schemas/{topic}                         the id of its newest schema, and the schema
  *  POST /v1/schemas/{topic}                         the id of a schema that the registry has
- *  GET  /v1/offsets?at=rounds-1,masks-1&since=0     offsets
+ *  GET  /v1/offsets?at=rounds-1,masks-1&since=0     the offsets at a timestamp
  *  GET  /v1/index?from=rounds-1@17&wait=20&run=a    the next records; large values as digests
  *                &only=17,25                        leaves out the records at other offsets
- *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   such values, without their first bytes
+ *  GET  /v1/values?at=masks-1@3,masks-1@5&skip=80   those values, resuming after skip bytes
  *  PUT  /v1/writes/{id}/{part}                      one part of a transaction
  *  POST /v1/writes/{id}?parts=3                     the last part; commits
  *       both may add run=a&round=7                  410 once that round takes no more updates
  *
- *  All but indexes, values and parts is text. Any status but 200 comes with a sentence.
+ *  Indexes, values and parts are binary; all other bodies are text. Every status other than 200
+ *  comes with a message for the user.
  */
 public final class RelayServer implements Service {
 
   private static final Logger LOG = LoggerFactory.getLogger(RelayServer.class);
 
   /**
-   * The most open requests of one partner. A request stays open for a while after its connection is
-   * closed.
+   * The most open requests of one partner. It is above the limit on connections, because a request
+   * may stay open for a while after its connection is closed.
    */
   private static final int MAX_REQUESTS = 2 * ClientThrottle.MAX_CONNECTIONS;
 
-  /** Between two failures in the log. Anybody may find a request that fails. */
+  /**
+   * The least time between two logged failures, so that failing requests cannot flood the log file.
+   */
   private static final Duration QUIET = Duration.ofSeconds(10);
 
   /**
    * Where partners find the relay.
    *
-   * @param address as they know it, such as {@code https://fl.example.org:8443}
-   * @param listen address and port of this machine
-   * @param tls empty behind a proxy that speaks HTTPS for it
+   * @param address the address as partners know it, such as {@code https://fl.example.org:8443}
+   * @param listen the local address and port to bind
+   * @param tls empty behind a proxy that terminates TLS
    */
   public record Endpoint(String address, InetSocketAddress listen, Optional<SSLContext> tls) {
 
@@ -109,8 +112,9 @@ public final class RelayServer implements Service {
     }
 
     /**
-     * Listens only on loopback if the address says so. Names are not looked up: many machines map
-     * their public name to 127.0.1.1.
+     * Returns an endpoint that listens only on loopback if the address is {@code localhost} or a
+     * loopback IP address, and otherwise this one. Other names are not resolved, because many
+     * machines map their public name to 127.0.1.1.
      */
     public Endpoint narrowed() {
       String host = URI.create(address).getHost();
@@ -123,7 +127,7 @@ public final class RelayServer implements Service {
             ? new Endpoint(address, new InetSocketAddress(named, listen.getPort()), tls)
             : this;
       } catch (IllegalArgumentException e) {
-        return this; // a name
+        return this; // a host name, not an IP address
       }
     }
   }
@@ -142,7 +146,7 @@ public final class RelayServer implements Service {
 
   private volatile Instant outOfMemoryAt = Instant.MIN;
 
-  /** By partner. */
+  /** The number of open requests, by partner name. */
   private final Map<String, Integer> openRequests = new ConcurrentHashMap<>();
 
   /**
@@ -166,7 +170,7 @@ public final class RelayServer implements Service {
     this.news = new ChangeNotifier(reads.tail(), this::partnerLines);
     this.http = context(endpoint).singletons(this).start();
     this.server = (NettyEmbeddedServer) http.getBean(EmbeddedServer.class);
-    // In a container, the directory for temporary files is memory.
+    // Uploads wait in the coalition's directory, because a container's /tmp is often in memory.
     Path spools = partners.directory().toAbsolutePath().getParent();
     http.getBean(NettyServerCustomizer.Registry.class)
         .register(new ClientThrottle(sessions, endpoint.tls(), spools));
@@ -185,7 +189,7 @@ public final class RelayServer implements Service {
           endpoint.listen().getHostString(),
           Objects.requireNonNullElse(e.getCause(), e).getMessage());
     }
-    writes.start(); // not sooner: it would fence the relay that has the port
+    writes.start(); // only after binding the port, or it would fence a running relay
     LOG.info("partners reach the log at {}", endpoint.address());
   }
 
@@ -201,7 +205,7 @@ public final class RelayServer implements Service {
             "micronaut.server.netty.max-header-size",
             8 << 10,
             "micronaut.server.netty.max-initial-line-length",
-            16 << 10, // it names partitions
+            16 << 10, // a URL lists partitions
             "micronaut.netty.event-loops.default.shutdown-quiet-period",
             "0s",
             "micronaut.server.netty.parent.shutdown-quiet-period",
@@ -242,7 +246,7 @@ public final class RelayServer implements Service {
       }
       long now = System.currentTimeMillis();
       if (quietUntil.getAndUpdate(time -> time > now ? time : now + QUIET.toMillis()) <= now) {
-        // Without its message, which may quote the request.
+        // The exception's message is left out, because it may quote the request.
         List<StackTraceElement> place = Stream.of(e.getStackTrace()).limit(12).toList();
         LOG.error("a request failed with {} at {}", e.getClass().getName(), place);
       }
@@ -328,7 +332,7 @@ public final class RelayServer implements Service {
     return text.getBytes(UTF_8);
   }
 
-  /** Who has not joined yet has only a name. */
+  /** One line per partner: its agent's trusted key, or only its name if it has not joined yet. */
   private String partnerLines() {
     return partners.all().stream()
         .map(partner -> partner.agent().map(TrustedKeysFile::line).orElse(partner.name()))
@@ -362,7 +366,10 @@ public final class RelayServer implements Service {
     }
   }
 
-  /** Partners find schemas of this release and of earlier ones, but register none. */
+  /**
+   * Looks up the registry's id of a schema. Partners can find the schemas of this release and of
+   * earlier ones, but cannot register any.
+   */
   private int schemaId(String suffix, String schema) {
     Topic topic =
         Topic.bySuffix(suffix)
@@ -370,7 +377,7 @@ public final class RelayServer implements Service {
             .orElseThrow(() -> Refusal.of(422, "Partners do not write topic %s.", suffix));
     try {
       Schema parsed = new Schema.Parser().parse(schema);
-      WrittenSchema.check(parsed); // a few kB can take hours to compare
+      WrittenSchema.check(parsed); // a crafted schema can take hours to compare
       return registry
           .find(topic.name(topicPrefix) + "-value", parsed)
           .orElseThrow(
@@ -378,13 +385,14 @@ public final class RelayServer implements Service {
                   Refusal.of(
                       422,
                       "The operator's Coppice does not know your version: ask which one to use."));
-    } catch (IOException | AvroRuntimeException | NullPointerException e) { // for unknown types
+    } catch (IOException | AvroRuntimeException | NullPointerException e) { // unknown type
       throw Refusal.of(422, "This is not a schema that a relay can read.");
     }
   }
 
   /**
-   * The faults of {@link #health}, and a recent lack of memory, which only fails single requests.
+   * The faults of {@link #health}, plus any OutOfMemoryError of the last two minutes. Such an error
+   * only fails single requests, so it does not make the relay unhealthy.
    */
   public List<String> faults() {
     List<String> faults = new ArrayList<>(health().faults());

@@ -9,7 +9,7 @@ import io.micronaut.http.server.netty.NettyHttpRequest;
 import java.io.IOException;
 import java.util.Optional;
 
-/** What a client asks for. */
+/** An HTTP request to the relay. Its accessors throw a {@link Refusal} if a part is malformed. */
 record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
 
   static final int LARGEST_BODY = Wire.PART_BYTES + 1024;
@@ -26,7 +26,7 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
     return http.getMethodName() + " " + path[2];
   }
 
-  /** A word of the path after the route, from 0. */
+  /** A path segment after the route. Index 0 is the first. */
   String word(int index) {
     if (path.length <= index + 3) {
       throw Refusal.of(404, "The path is not complete.");
@@ -42,7 +42,7 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
     return find(name).orElseThrow(() -> Refusal.of(400, "The request needs '%s'.", name));
   }
 
-  /** A number from 0 to a limit. */
+  /** Parses a number from 0 to {@code most}, and refuses the request for any other text. */
   static long number(String text, long most) {
     try {
       long number = Long.parseLong(text);
@@ -60,7 +60,9 @@ record Request(NettyHttpRequest<?> http, String[] path, byte[] bytes) {
   }
 
   /**
-   * @param header null if there is none
+   * Extracts the bearer token, or returns an empty string.
+   *
+   * @param header the Authorization header; null if there is none
    */
   static String token(String header) {
     return header != null && header.startsWith(BEARER) ? header.substring(BEARER.length()) : "";

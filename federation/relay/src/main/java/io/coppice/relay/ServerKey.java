@@ -15,14 +15,14 @@ import javax.net.ssl.SSLContext;
 import org.apache.commons.io.FileUtils;
 
 /**
- * The key and certificate with which a relay speaks TLS. The certificate signs itself: invitations
- * carry it, so partners need no authority.
+ * The key and certificate with which a relay serves TLS. The certificate is self-signed.
+ * Invitations carry it, so partners need no certificate authority.
  */
 public record ServerKey(KeyStore store) {
 
   private static final String NAME = "relay";
 
-  /** Protects nothing: the file's permissions do. Java's tool wants one. */
+  /** The keytool program requires a password. Only the file's permissions protect the key. */
   private static final char[] PASSWORD = "coppice".toCharArray();
 
   private static final String YEARS_10 = "3650";
@@ -47,7 +47,7 @@ public record ServerKey(KeyStore store) {
     }
   }
 
-  /** Java has no public method that makes certificates, but a tool. */
+  /** Runs keytool, because Java has no public API that creates certificates. */
   private static void create(Path file, String host) throws IOException {
     boolean isAddress = host.matches("[0-9.]+|.*:.*");
     Path part = Files.createTempDirectory(file.toAbsolutePath().getParent(), "key").resolve("part");

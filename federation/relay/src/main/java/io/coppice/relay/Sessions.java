@@ -17,9 +17,10 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Who is logged in. A partner signs a challenge with its key, and gets a token for an hour.
+ * Logs partners in. A partner signs a challenge with its key, and gets a token for an hour.
  *
- * <p>Challenges need no memory before somebody has signed them, so strangers cannot fill it.
+ * <p>A challenge is stored only once a partner has signed it, so unauthenticated clients cannot
+ * fill the memory.
  */
 final class Sessions {
 
@@ -34,10 +35,10 @@ final class Sessions {
 
   private final String secret = UUID.randomUUID().toString();
 
-  /** By token. */
+  /** The logins, by token. */
   private final Map<String, Session> sessions = new ConcurrentHashMap<>();
 
-  /** Challenges that were signed, with the times when they expire. */
+  /** The challenges already used for a login, with their expiry times, so that none is replayed. */
   private final Map<String, Long> used = new ConcurrentHashMap<>();
 
   Sessions(Partners partners, String address, InstantSource clock) {
@@ -46,7 +47,7 @@ final class Sessions {
     this.clock = clock;
   }
 
-  /** Something new to sign. */
+  /** Returns a new challenge: its expiry time, a nonce, and a keyed hash that proves its origin. */
   String challenge() {
     String content = clock.millis() + CHALLENGE.toMillis() + "." + UUID.randomUUID();
     return content + "." + seal(content);
@@ -118,7 +119,10 @@ final class Sessions {
         : Optional.empty();
   }
 
-  /** Whose token it is or was. Reads no file, so it may name a partner that was withdrawn. */
+  /**
+   * The partner to which a token was issued, even if the token has expired. It reads no file, so it
+   * may name a partner that was withdrawn.
+   */
   Optional<String> name(String token) {
     return Optional.ofNullable(sessions.get(token)).map(Session::partner);
   }
@@ -126,7 +130,8 @@ final class Sessions {
   /**
    * The partner that has this token.
    *
-   * @throws Refusal if there is none, or it was invited again since
+   * @throws Refusal if the token is unknown or has expired, or the partner has since been withdrawn
+   *     or invited again
    */
   Partner partner(String token) {
     Session session = sessions.get(token);

@@ -29,7 +29,7 @@ final class Spool implements AutoCloseable {
     return file.size();
   }
 
-  /** Appends. It need not be closed. */
+  /** A stream that appends to the file. It need not be closed. */
   OutputStream end() {
     return Channels.newOutputStream(file);
   }

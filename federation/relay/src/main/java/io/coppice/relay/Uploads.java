@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
-/** The parts of transactions that are not committed yet. They wait on disk, and take no heap. */
+/**
+ * Holds the uploaded parts of transactions that are not committed yet. The parts wait on disk, so
+ * that they take no heap.
+ */
 final class Uploads implements AutoCloseable {
 
   /** The limit of open uploads per partner, which may have many agents. */
@@ -26,7 +29,7 @@ final class Uploads implements AutoCloseable {
 
   private static final Duration MAX_SILENCE = Duration.ofHours(1);
 
-  /** How long an upload may be silent while its partner needs the place for another one. */
+  /** How long an upload may be idle before it is dropped, if its partner has reached a limit. */
   private static final Duration CROWDED_SILENCE = Duration.ofMinutes(5);
 
   /** Whose transaction it is, and the id that the partner has given it. */
@@ -37,8 +40,8 @@ final class Uploads implements AutoCloseable {
   /**
    * All parts of a transaction.
    *
-   * @param isRetried whether a commit of these parts has failed before. A tiny request has them all
-   *     read again.
+   * @param isRetried whether a commit of these parts has failed before. A retry is charged extra,
+   *     because its tiny request makes the relay read all parts again
    */
   record Whole(List<Part> parts, boolean isRetried) {
 
@@ -59,7 +62,9 @@ final class Uploads implements AutoCloseable {
     private boolean isLarge;
     private boolean wasTried;
 
-    /** Even an empty part counts: its entry takes memory. */
+    /**
+     * The bytes counted against the limits. Even an empty part counts, as its entry takes memory.
+     */
     private long counted;
 
     Upload(Spool spool) {
@@ -75,10 +80,10 @@ final class Uploads implements AutoCloseable {
   }
 
   /**
-   * Keeps a part. A client may repeat only the start of a part that took too long. So the shortest
-   * one counts, in whichever order they arrive.
+   * Stores a part. If a part took too long, the client may resend only its start under the same
+   * number. So the shortest version of a part is the valid one, in whichever order they arrive.
    *
-   * @return what all parts count, in bytes
+   * @return the bytes that the upload's parts count against the limits so far
    */
   long keep(Id id, int number, Spool body) throws IOException {
     Upload upload = open(id);
@@ -139,7 +144,7 @@ final class Uploads implements AutoCloseable {
   /**
    * Joins the parts of a transaction.
    *
-   * @param count of all parts, with the last one
+   * @param count the number of parts, including the last one
    * @throws Refusal if one is missing; the client then sends all again
    */
   synchronized Whole whole(Id id, int count, Spool last) throws IOException {

@@ -42,9 +42,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a partner may write: records of its own agents and its keeper, where readers expect them.
- * Keys and signatures must be well-formed, because only the relay can name the sender of a record
- * without them. The aggregator checks everything else, as for agents next to the brokers.
+ * Checks that a partner writes only records of its own agents and its keeper, each with the right
+ * Kafka key and partition. Public keys and signatures must be well-formed, because without them
+ * only the relay can tell who sent a record. The aggregator checks everything else, as it does for
+ * agents that write to Kafka directly.
  */
 final class WriteChecks {
 
@@ -53,26 +54,29 @@ final class WriteChecks {
 
   private static final Logger LOG = LoggerFactory.getLogger(WriteChecks.class);
 
-  /** Between two refusals of a partner in the log. */
+  /** The least time between two logged refusals of the same partner. */
   private static final long QUIET_NANOS = Duration.ofMinutes(1).toNanos();
 
-  /** The brokers' limit counts the key and headers, too. */
+  /** Room for a record's key and headers, which also count towards the brokers' size limit. */
   private static final int OVERHEAD_BYTES = 4096;
 
-  /** What a submission takes to name a shard, at most. */
+  /** The most bytes that one shard's digest takes in a submission. */
   private static final long SHARD_DIGEST_BYTES = 48;
 
-  /** What a transaction has besides the values of an update. */
+  /** The bytes that a transaction may have in addition to the values of an update. */
   private static final long ENVELOPES_BYTES = 4 << 20;
 
-  /** Unknown runs would otherwise have the whole topic read with every request. */
+  /**
+   * The least time between two reads of the topic of runs. Otherwise every request for an unknown
+   * run would read the whole topic.
+   */
   private static final long REFRESH_NANOS = Duration.ofSeconds(1).toNanos();
 
   /**
-   * Whose record it is.
+   * The run and the agent that a record claims to come from.
    *
-   * @param key that it must have
-   * @param shard -1 in a topic by run
+   * @param key the Kafka key that the record must have
+   * @param shard the shard's number, or -1 in a topic that is partitioned by run
    */
   private record Sender(String run, String agent, String key, int shard) {}
 
@@ -88,10 +92,10 @@ final class WriteChecks {
   }
 
   /**
-   * Checks a transaction.
+   * Checks all records of a transaction.
    *
-   * @return what it counts for the {@link WriteQuotas} of its writers
-   * @throws Refusal if the partner may not write one of its records
+   * @return the bytes to charge to each writer's quota in {@link WriteQuotas}
+   * @throws Refusal if the partner may not write one of the records
    */
   Map<Writer, Long> check(Partner partner, List<Written> records) {
     if (records.isEmpty()) {
@@ -109,7 +113,8 @@ final class WriteChecks {
       }
       throw refusal;
     }
-    // The operator's evaluator may have to catch up with all rounds of a finished run.
+    // The operator's evaluator has no quota, because it may have to catch up with all rounds of a
+    // finished run.
     return partner.name().equals(Partners.EVALUATOR) ? Map.of() : bytes;
   }
 
@@ -156,8 +161,9 @@ final class WriteChecks {
   }
 
   /**
-   * The brokers may take no more than the run needs. A larger record would fail the transaction
-   * that all partners share.
+   * The size limit for a record of this run, in bytes. The brokers may be configured to accept no
+   * more than the run needs, and a larger record would fail the transaction that all partners
+   * share.
    */
   private static long largestRecord(RunDefinition run) {
     long digests = 2 * SHARD_DIGEST_BYTES * run.mostShards();
@@ -280,7 +286,10 @@ final class WriteChecks {
     return run;
   }
 
-  /** Returns whether it was time to. Writes for known runs do not wait for it. */
+  /**
+   * Reloads the runs unless that was just done, and returns whether it did. Writes for known runs
+   * do not wait for this lock.
+   */
   private synchronized boolean refresh() {
     boolean isDue = System.nanoTime() - refreshed >= REFRESH_NANOS;
     if (isDue) {

@@ -13,21 +13,24 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.apache.kafka.common.errors.SerializationException;
 
 /**
- * Limits what an agent or keeper writes until its run closes the next round. An upload that names a
- * closed round ends early. Other late records pass, and the ledger rejects them.
+ * Limits the bytes that an agent or keeper may write until its run closes the next round. It also
+ * tracks closed rounds, so that an upload which names one can be refused early. Other late records
+ * pass, and the ledger rejects them.
  */
 final class WriteQuotas {
 
-  /** What a record counts besides its bytes: even a small one costs all readers time. */
+  /**
+   * The bytes charged per record on top of its size, because even a small one costs readers time.
+   */
   static final long RECORD_BYTES = 1 << 10;
 
-  /** The open round's update, a late one, and one more after a crash. */
+  /** The number of updates in a quota: the open round's, a late one, and one more after a crash. */
   private static final int UPDATES = 3;
 
-  /** For joins and metrics. */
+  /** The part of a quota that is meant for join and metric records. */
   private static final long OTHER_BYTES = 1 << 20;
 
-  /** Bytes are forgotten slowly: after many restarts, an agent must still be able to join. */
+  /** A used quota also refills slowly, so that an agent can still join after many restarts. */
   private static final long MILLIS_PER_BYTE = 10;
 
   /** An agent or keeper in a run, and the bytes that it may write. */
@@ -43,7 +46,7 @@ final class WriteQuotas {
 
   private final LogSerdes serdes;
 
-  /** When all that a writer has written will be forgotten. */
+  /** For each writer, the time at which its quota will have refilled, in epoch milliseconds. */
   private final Map<Writer, Long> forgotten = new ConcurrentHashMap<>();
 
   /** By run: the last round that takes no more updates, as far as this relay has seen it. */
@@ -53,7 +56,7 @@ final class WriteQuotas {
     this.serdes = serdes;
   }
 
-  /** Sees every new record of the log, before partners do. */
+  /** Watches the ledger for closed rounds. It gets every new record before partners can read it. */
   void follow(Entry entry) {
     try {
       if (entry.topic() == Topic.ROUNDS
@@ -70,7 +73,7 @@ final class WriteQuotas {
         }
       }
     } catch (SerializationException e) {
-      // It closes no round, and those who follow its run report it.
+      // An unreadable record closes no round, and the run's other readers report it.
     }
   }
 
@@ -79,9 +82,9 @@ final class WriteQuotas {
   }
 
   /**
-   * Counts the bytes of a transaction.
+   * Charges a transaction's bytes to the quotas of its writers.
    *
-   * @throws Refusal if a writer has too little left; then nothing is counted
+   * @throws Refusal if a writer has too little quota left; then nothing is charged
    */
   synchronized void take(Map<Writer, Long> bytes) {
     long now = System.currentTimeMillis();

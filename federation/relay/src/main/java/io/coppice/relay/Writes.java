@@ -35,31 +35,32 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 
 /**
- * Writes for all partners. Their transactions arrive in parts. Complete ones that wait share the
- * next transaction of Kafka, so no slow upload keeps one open. Only complete ones are read from
- * disk, and only as many as fit into a quarter of the heap.
+ * Writes the partners' transactions to Kafka. They arrive in parts, and only complete ones are
+ * written, so that no slow upload keeps a Kafka transaction open. Those that are waiting share the
+ * next Kafka transaction. They are read from disk only as far as they fit into a quarter of the
+ * heap.
  */
 final class Writes implements AutoCloseable {
 
   private static final long HEAP = Runtime.getRuntime().maxMemory();
   private static final int MEMORY_KB = (int) (HEAP / 4 / 1024);
 
-  /** The records, and their copy in Kafka's client. */
+  /** A transaction is in memory twice: as our records, and in the Kafka producer's buffer. */
   private static final int COPIES = 2;
 
-  /** Answers that are remembered, in case a client has not got them. */
+  /** The number of commit results that are remembered, in case a client missed one and retries. */
   private static final int REMEMBERED = 10_000;
 
-  /** Clients that repeat a commit do so within minutes. */
+  /** How far back to search the log for a retried commit. Clients retry within minutes. */
   private static final Duration REPEATS = Duration.ofMinutes(15);
 
   private static final long TRANSACTION_BYTES = 32 << 20;
   private static final Duration POLL = Duration.ofMillis(250);
 
-  /** Tells a transaction from all others, without holding its bytes. */
+  /** Identifies a transaction by the key and digest of one record, without holding its bytes. */
   private record Mark(Place place, String key, ByteBuffer digest) {
     static Mark of(List<Written> records) {
-      // The last record of a join is the same every time.
+      // A join is identified by its first record, because its last one is the same every time.
       Written record =
           records.getFirst().place().topic() == Topic.AGENTS
               ? records.getFirst()
@@ -76,7 +77,7 @@ final class Writes implements AutoCloseable {
   }
 
   /**
-   * @param done gets the timestamp of the last record
+   * @param done completes with the timestamp of the Kafka transaction's last record
    */
   private record Commit(List<Written> records, CompletableFuture<Long> done) {
     long bytes() {
@@ -98,7 +99,7 @@ final class Writes implements AutoCloseable {
   private final Map<Id, CompletableFuture<Long>> commits = Caches.lru(REMEMBERED);
 
   /**
-   * @param transactionalId must be the same after a restart, and another one for each relay
+   * @param transactionalId must stay the same after a restart, and differ between relays
    */
   Writes(
       EventLog log,
@@ -116,7 +117,7 @@ final class Writes implements AutoCloseable {
     this.writer = new RestartingWorker<>("relay-writer", () -> null, Writer::new, failures);
   }
 
-  /** Fences an earlier relay with the same id. */
+  /** Starts the writer, which fences any earlier relay with the same transactional id. */
   void start() {
     writer.start();
   }
@@ -125,7 +126,7 @@ final class Writes implements AutoCloseable {
     return writer.fault();
   }
 
-  /** Ends an upload that nobody needs. */
+  /** Drops the upload and refuses the request if its round takes no more updates. */
   void checkOpen(Partner partner, String id, String run, long round) {
     if (quotas.isClosed(run, round)) {
       uploads.forget(new Id(partner.name(), id));
@@ -143,11 +144,11 @@ final class Writes implements AutoCloseable {
   }
 
   /**
-   * Writes a transaction, or repeats the answer if it was written before.
+   * Writes a transaction, or returns the earlier result if it was written before.
    *
-   * @param count of all parts
-   * @param request has the last part
-   * @return the timestamp of the last record
+   * @param count the number of parts, including the last one
+   * @param request carries the last part
+   * @return the timestamp of the Kafka transaction's last record, in epoch milliseconds
    */
   long commit(Partner partner, String id, int count, Request request)
       throws IOException, InterruptedException {
@@ -184,7 +185,8 @@ final class Writes implements AutoCloseable {
       request.connection().reread(whole.bytes());
     }
     if (request.isRepeated()) {
-      // The search waits for the partner's other requests, so it must not reserve memory yet.
+      // The first attempt may be in the log already. Searching for it waits for the partner's other
+      // requests, so the memory is released before the search.
       Mark mark =
           inMemory(
               partner,
@@ -210,7 +212,10 @@ final class Writes implements AutoCloseable {
         });
   }
 
-  /** Waits for memory. Then it reads, checks and counts the records, and keeps them for a task. */
+  /**
+   * Waits until there is memory for a transaction. Then it reads and checks the records, charges
+   * the quotas, and keeps the memory reserved until the task has completed.
+   */
   private <V> V inMemory(
       Partner partner,
       Whole whole,
@@ -224,7 +229,8 @@ final class Writes implements AutoCloseable {
           Figures.bytes(HEAP));
     }
     int share = Math.clamp(COPIES * whole.bytes() / 1024, 1, MEMORY_KB);
-    // Unchecked records may take more than their share. And a partner must not fill the queue.
+    // Each partner decodes one transaction at a time, because unchecked records may take more
+    // memory than was reserved, and so that one partner cannot fill the queue for memory.
     Semaphore turn = turns.computeIfAbsent(partner.name(), _ -> new Semaphore(1, true));
     turn.acquire();
     memory.acquireUninterruptibly(share);
@@ -244,7 +250,10 @@ final class Writes implements AutoCloseable {
     }
   }
 
-  /** Writes what waits. A new one aborts the transaction that the old one has left open. */
+  /**
+   * Writes the waiting commits in batches. After a restart, the new writer aborts any Kafka
+   * transaction that the old one left open.
+   */
   private final class Writer extends RestartingWorker.Work {
 
     @Override
@@ -287,12 +296,14 @@ final class Writes implements AutoCloseable {
     }
   }
 
-  /** Finds a transaction that was written before the relay or its writer started over. */
+  /**
+   * Searches the log for a transaction that was written before the relay or its writer restarted.
+   */
   private Optional<Entry> find(Partner partner, Mark record, ClientThrottle.Connection payer)
       throws ExecutionException, InterruptedException {
     Commit nothing = new Commit(List.of(), new CompletableFuture<>());
     waiting.add(nothing);
-    nothing.done().get(); // now the writer has ended what an earlier one left open
+    nothing.done().get(); // now no transaction of an earlier writer is still open
     List<Place> place = List.of(record.place());
     Map<Place, Long> next =
         reads.offsets(partner, place, System.currentTimeMillis() - REPEATS.toMillis());
