@@ -6,13 +6,16 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Converts a delta between layout order and its order in the log. There, the {@linkplain
- * RunDefinition#isPrecise precise} tensors come first, so that they can have shards of their own.
+ * Reorders a delta (the change of the weights) between the model's layout order and its order in
+ * the log. In the log, the {@linkplain RunDefinition#isPrecise precise} tensors come first, so that
+ * they get shards of their own, which are not quantised.
  */
 public final class DeltaOrder {
   private DeltaOrder() {}
 
-  /** Sorts the changes of a mask's active parameters for the log. May return the same array. */
+  /**
+   * Reorders a delta, which has one value per active parameter, for the log. May return its input.
+   */
   public static float[] toLog(RunDefinition run, Mask mask, float[] active) {
     if (run.preciseValues() == 0) {
       return active;

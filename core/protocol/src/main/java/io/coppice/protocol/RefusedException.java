@@ -16,7 +16,8 @@ public final class RefusedException extends RuntimeException {
   private final AbsenceReason reason;
 
   /**
-   * @param reason is reported to the run's operator; null if the agent must not write under its id
+   * @param reason is reported to the run's operator; null if nothing may be written under the
+   *     agent's id
    */
   public RefusedException(AbsenceReason reason, String message, Object... arguments) {
     super(format(message, arguments));

@@ -6,8 +6,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What a member of a coalition contributes. The role is a part of the member's name, so the words
- * that owners compare and all stored answers cover it. An operator therefore cannot change it.
+ * What a member of a coalition contributes. The role is encoded in the member's name, so it is
+ * covered by the key fingerprints that owners compare, and by their stored consent. An operator
+ * therefore cannot change it.
  */
 public enum Role {
   /** An organisation with data. It may also run a keeper. */
@@ -15,7 +16,7 @@ public enum Role {
   /** A party without data, which only runs a keeper. It counts in no sum and in no quorum. */
   KEEPER_ONLY;
 
-  /** The end of the name of each {@link #KEEPER_ONLY} member, and of no other. */
+  /** The suffix that marks a name as that of a {@link #KEEPER_ONLY} member. */
   public static final String KEEPER_SUFFIX = "-keeper";
 
   /** Returns the role of the member with this name. */

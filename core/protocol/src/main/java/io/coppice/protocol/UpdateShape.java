@@ -8,7 +8,8 @@ import io.coppice.schemas.ShardKind;
  *
  * @param shards how the delta is cut
  * @param deltaValues length of the vector that all readers apply, such as the active parameters
- * @param importanceValues length of the upload for a mask decision; 0 if the round needs none
+ * @param importanceValues length of the upload (importance, then validation sums); 0 if the round
+ *     has none
  */
 public record UpdateShape(Shards shards, int deltaValues, int importanceValues) {
 

@@ -25,8 +25,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The rules that a definition must meet to own its run id. They know no algorithm and no network,
- * so all readers of a log agree on them. Agents, keepers and audit check more.
+ * The rules that a record in the topic {@code runs} must meet to define a run and claim its id.
+ * They depend on no algorithm and no network, so all readers of a log agree on them. Agents,
+ * keepers and the audit apply further checks.
  */
 public final class DefinitionRules {
 
@@ -48,8 +49,8 @@ public final class DefinitionRules {
     /**
      * Notes a broken rule, unless the condition holds.
      *
-     * @param key of the setting to correct, such as {@code agents.quorum}
-     * @param sentence a format for the arguments
+     * @param key the setting to correct, such as {@code agents.quorum}
+     * @param sentence the message, as a format string for the arguments
      */
     void expect(boolean holds, String key, String sentence, Object... arguments);
   }
@@ -76,7 +77,8 @@ public final class DefinitionRules {
   }
 
   /**
-   * Checks agents, partners, keys and encodings. Each single value must be in its range already.
+   * Checks that the settings for agents, partners, keys and encodings fit together. Each single
+   * value must have passed its range check already.
    */
   public static void checkSettings(TrainingRun run, Findings problems) {
     DefinitionRules rules = new DefinitionRules(run, problems);

@@ -29,7 +29,8 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
     partners(privacy);
     vouchers(privacy);
 
-    // With a second sum about the same gradients, an update withstands one colluder fewer.
+    // Importance is a second sum over the same gradients. With it, a partner's update would be safe
+    // against one colluding partner fewer.
     problems.expect(
         RunDefinition.upload(run) == DecisionUpload.NOTHING,
         "pruning.policy",

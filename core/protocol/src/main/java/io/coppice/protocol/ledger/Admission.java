@@ -22,8 +22,9 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Rules for admitting an update. The submission must fit the run, the mask and the agent's
- * declaration. Every partition must have found exactly the submitted shards.
+ * Decides whether an update counts in its round. Its submission must fit the run, the mask, and
+ * what the agent declared when it joined. Every partition of {@code updates} must hold exactly the
+ * shards that the submission lists.
  */
 public final class Admission {
 
@@ -77,7 +78,7 @@ public final class Admission {
     long weight = submission.getWeight();
     long limit = run.maxWeight();
     if (run.isPrivate()) {
-      // The declared maxWeight is ignored, because an agent may change it during the unblinding.
+      // The declared maxWeight is ignored, because an agent may change it while keepers unblind.
       long due = run.keepers().contains(submission.getAgentId()) ? 1 : limit;
       return weight == due
           ? Optional.empty()
@@ -152,11 +153,11 @@ public final class Admission {
   }
 
   /**
-   * Compares what an agent has signed with what it must have trained from. The digest of the last
-   * round's deltas is compared later.
+   * Checks that an agent has trained from the right definition, earlier rounds and mask, by the
+   * digests that it signed. The digest of the last round's deltas is compared later.
    *
    * @param closed digest of the last closed round; empty in the first round
-   * @return the first part that differs
+   * @return a fault that names the first part that differs
    */
   public Optional<Fault> start(Basis basis, ByteBuffer closed) {
     String other =
@@ -203,9 +204,9 @@ public final class Admission {
   }
 
   /**
-   * Compares the submission with the check of one partition.
+   * Compares a submission with what the shard aggregator found in one partition.
    *
-   * @param check the check of one partition of {@code updates}
+   * @param check the report for one partition of {@code updates}
    * @param partitions number of partitions of {@code updates}
    */
   public Optional<Fault> disagreement(
@@ -226,7 +227,7 @@ public final class Admission {
     }
     List<TensorEncoding> due =
         check.getShards().stream().map(s -> run.encoding(s.getKind(), s.getShard())).toList();
-    if (run.isPrivate() && !check.getEncodings().equals(due)) { // other widths cannot be added
+    if (run.isPrivate() && !check.getEncodings().equals(due)) { // only equal widths add up
       String names = due.stream().distinct().map(Enum::name).collect(Collectors.joining(", then "));
       return fault(RejectReason.MALFORMED, "The values must be in %s.", names);
     }
@@ -267,7 +268,7 @@ public final class Admission {
     return Optional.empty();
   }
 
-  /** Number of partitions that must report on an update. */
+  /** The number of partitions that hold shards of an update, and so must report on it. */
   public int partitionsInvolved(int partitions) {
     return PartitionShards.involved(shape.deltaShards(), shape.importanceShards(), partitions);
   }

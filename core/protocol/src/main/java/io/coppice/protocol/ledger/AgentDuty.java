@@ -25,7 +25,7 @@ public final class AgentDuty {
     this.agentId = agentId;
   }
 
-  /** Takes the next event. */
+  /** Applies the next ledger event. */
   public void take(LedgerEvent event) {
     if (event instanceof LedgerEvent.Opened(var opened)) {
       take(opened);
@@ -36,7 +36,8 @@ public final class AgentDuty {
 
   private void take(RoundOpened opened) {
     boolean isNamed = opened.getParticipants().contains(agentId);
-    // The coordinator has rejected what the agent sent before such an opening.
+    // A short ledger names an agent only when a round reopens to add it. The coordinator has
+    // rejected anything that the agent sent earlier, so it must send again.
     if (isNamed && run.hasShortLedger()) {
       askedRound = NEVER;
       answeredRound = NEVER;
@@ -64,8 +65,8 @@ public final class AgentDuty {
   }
 
   /**
-   * Whether a round may have marked the agent as missing, so that it must join again. A short
-   * ledger does not say who was silent.
+   * Whether a round may have marked the agent as missing, so that it must join again. The agent has
+   * to infer this, because a short ledger does not list who missed the deadline.
    */
   public boolean mayBeMissing(RoundClosed closed) {
     return run.hasShortLedger()

@@ -10,7 +10,10 @@ import io.coppice.schemas.StopCause;
 import java.util.List;
 import java.util.Locale;
 
-/** Describes ledger events in sentences. The reasons and names in an event can be any text. */
+/**
+ * Describes ledger events in sentences for people. The reasons and names in an event are untrusted
+ * text.
+ */
 public final class EventText {
 
   private EventText() {}

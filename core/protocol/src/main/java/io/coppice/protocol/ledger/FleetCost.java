@@ -13,11 +13,11 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 
 /**
- * Combines the costs that a round's contributors have stated. The ledger names these submissions,
- * so nobody can choose among them.
+ * Combines the computation and network costs that a round's contributors have measured, for a
+ * pruning decision. The ledger fixes which submissions count, so nobody can cherry-pick.
  *
- * <p>Each figure is a quantile q of n statements: the ceil(q x n)-th cheapest. The single dearest
- * one never counts unless it is alone, because it may be a lie.
+ * <p>Each figure is the quantile q of n reports: the ceil(q x n)-th cheapest. The most expensive
+ * report never counts unless it is the only one, because it may be a lie.
  */
 public final class FleetCost {
 
@@ -29,7 +29,7 @@ public final class FleetCost {
   private FleetCost() {}
 
   /**
-   * Returns the costs behind the mask that follows a round.
+   * Returns the costs with which the mask after a round is decided.
    *
    * @param admitted the submissions of all contributors, in the ledger's order; at least one
    */

@@ -29,8 +29,8 @@ public sealed interface LedgerEvent {
   record KeeperJoined(KeeperAccepted event) implements LedgerEvent {}
 
   /**
-   * A round asks its participants. This event may repeat for the open round, with more
-   * participants.
+   * A round opens, and asks its participants for updates. This event may repeat for the open round,
+   * with more participants.
    */
   record Opened(RoundOpened event) implements LedgerEvent {}
 

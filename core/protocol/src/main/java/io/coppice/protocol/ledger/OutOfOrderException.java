@@ -2,7 +2,7 @@ package io.coppice.protocol.ledger;
 
 import java.util.Locale;
 
-/** A ledger entry that may not come at this point. */
+/** Thrown for a ledger entry that is not allowed in the run's current state. */
 public final class OutOfOrderException extends RuntimeException {
 
   private final String field;

@@ -8,8 +8,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Finds updates that are far larger than most. A single one could ruin the model. In private runs,
- * nobody knows the norms.
+ * Finds updates whose norm is far above the round's median, because a single one could ruin the
+ * model. This works only in open runs, since blinding hides the norms.
  */
 public final class Outliers {
 

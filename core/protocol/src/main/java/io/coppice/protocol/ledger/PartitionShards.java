@@ -4,7 +4,8 @@ import io.coppice.schemas.LogKeys;
 import java.util.stream.IntStream;
 
 /**
- * A run's shards in one partition: all k with k mod {@code partitions} = {@code first}.
+ * The shards of a run that share one Kafka partition: all shard numbers k with k mod {@code
+ * partitions} = {@code first}.
  *
  * @param partitions number of partitions of the topics that are partitioned by shard
  */
@@ -20,7 +21,7 @@ public record PartitionShards(int first, int partitions) {
     return new PartitionShards(Math.floorMod(shard, partitions), partitions);
   }
 
-  /** The shard at an index of {@link #of}. */
+  /** The number of the shard that is at this index within the partition. */
   public int get(int index) {
     return first + index * partitions;
   }

@@ -47,9 +47,9 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The state of a run, and what may happen next. The coordinator creates ledger entries from this
- * state. Followers, audit and live view apply the same entries with the same code. Used by one
- * thread.
+ * The state machine of a run: it applies ledger entries, and knows which may come next. The
+ * coordinator creates its entries from this state. The audit, the live view and all other readers
+ * apply the same entries with the same code. Not thread-safe.
  */
 /*
  *  DEFINED --Accepted--> STARTING --Opened--> ROUND_OPEN --Closed--> WAITING_FOR_MASK
@@ -99,17 +99,17 @@ public final class RunState {
   private final SortedMap<String, Agent> agents;
   private final SortedMap<String, Participant> participants;
 
-  /** Whether the entries come from a {@link ShortLedger}, so that no agent is known. */
+  /** Whether the entries come from a {@link ShortLedger}, in which case the agents are unknown. */
   private boolean isShort;
 
-  /** The last contributors that keepers were given; null before the first. */
+  /** The latest list of contributors for the keepers to unblind; null before the first. */
   private ContributorsNamed named;
 
   private List<String> silent = List.of();
 
   /**
-   * Caches until the next entry that {@link #opening} found no agent to ask. An overdue round would
-   * otherwise scan all agents for each record.
+   * Remembers, until the next entry, that {@link #opening} found no agent to ask. An overdue round
+   * would otherwise scan all agents for each record.
    */
   private boolean isNobodyLeftToAsk;
 
@@ -123,7 +123,7 @@ public final class RunState {
    *
    * @param agents all agents that have joined, by id
    * @param participants participants of the open round, by id
-   * @param named the last contributors that keepers were given; null before the first
+   * @param named the latest list of contributors for the keepers to unblind; null before the first
    */
   public RunState(
       RunDefinition run,
@@ -233,22 +233,24 @@ public final class RunState {
     return lastClosedRound() + 1;
   }
 
-  /** The run's last round. An early end makes it an earlier one than the definition says. */
+  /**
+   * The run's last round. If the run was finished early, it is earlier than the definition says.
+   */
   public int lastRound() {
     return isOver() ? round() : run.lastRound();
   }
 
   /**
-   * Digest of the last closed round, or of the run's end, in hexadecimal: it commits to everything
-   * up to there. Empty until one of these events.
+   * The head of the ledger's hash chain, in hexadecimal: the digest of the last closed round, or of
+   * the run's end. It commits to everything before it. Empty until one of these events.
    */
   public String seal() {
     return Digests.hex(progress.getLastDigest());
   }
 
   /**
-   * The stragglers of a round, if the last event has fixed that round's contributors; otherwise
-   * empty.
+   * The participants that sent nothing in a round, if the last event has fixed that round's
+   * contributors; otherwise empty.
    */
   public List<String> silent() {
     return silent;
@@ -260,8 +262,9 @@ public final class RunState {
   }
 
   /**
-   * When the newest round began to count submissions, in milliseconds since the epoch. A round
-   * below its quorum opens again, but keeps them. It is 0 before the first round.
+   * When the newest round first opened, in milliseconds since the epoch; 0 before the first round.
+   * Reopening a round that is below its quorum does not change it, because earlier submissions
+   * still count.
    */
   public long submissionsSince() {
     return progress.getOpenedAt();
@@ -346,11 +349,11 @@ public final class RunState {
   }
 
   /**
-   * Why an agent may not join with a key; empty if it may. If the run names trusted keys, it must
-   * be the agent's. Otherwise the first key counts, as with SSH hosts. The key stays the same for
-   * the whole run, so nobody can take an agent's place.
+   * Why an agent may not join with a key; empty if it may. If the run lists trusted keys, the key
+   * must be the one listed for the agent. Otherwise the first key counts (trust on first use, as
+   * with SSH hosts). The key stays the same for the whole run, so nobody can take an agent's place.
    *
-   * @param joined the key that this id has joined with
+   * @param joined the key with which this id has joined before, if any
    */
   public static Optional<Fault> refusal(
       RunDefinition run, String agentId, ByteBuffer publicKey, Optional<ByteBuffer> joined) {
@@ -413,7 +416,7 @@ public final class RunState {
     return presentKeepers().size() >= run.leastKeepers();
   }
 
-  /** The keepers that a new round would have. */
+  /** The keepers that have joined and not gone silent since. A new round would use these. */
   public List<String> presentKeepers() {
     return without(progress.getKeepers(), progress.getSilentKeepers());
   }
@@ -460,7 +463,8 @@ public final class RunState {
     if (phase() == Phase.UNBLINDING) {
       return answered.size() + returned.size() >= run.leastKeepers();
     }
-    // The round is below its quorum. Only a new round can ask agents whose keepers have returned.
+    // The round is below its quorum. Agents whose keepers have returned could fill it, but only a
+    // new round can ask them.
     List<String> eager = without(askableWithout(List.of()), askableWithout(returned));
     List<String> all = Stream.concat(answered.stream(), eager.stream()).toList();
     return !eager.isEmpty() && all.size() >= quorum() && hasPartners(all);
@@ -549,11 +553,11 @@ public final class RunState {
         rejected.getRound(),
         id);
     if (reason == RejectReason.BAD_SIGNATURE) {
-      return; // anybody may have sent the update in the agent's name
+      return; // anybody could have forged it in the agent's name
     }
     setMissing(id, false);
-    // An admitted update can still be rejected for its start or norm, because these checks compare
-    // it with the other updates.
+    // An admitted update can still be rejected for its starting model or its norm, because these
+    // checks compare it with the other updates.
     boolean isFinal =
         participant != null
             && participant.getStatus() == Status.ADMITTED
@@ -726,7 +730,7 @@ public final class RunState {
     return FixedPoint.of(run, round(), ShardKind.DELTA).unit();
   }
 
-  /** Fixes the contributors of the round. Participants that were silent now count as missing. */
+  /** Fixes the contributors of the round. Participants that sent nothing now count as missing. */
   private void settle(CloseReason reason, List<Contributor> list, Instant at) {
     checkContributors(list);
     TreeSet<String> contributors =
@@ -943,7 +947,7 @@ public final class RunState {
 
   // Creating ledger entries
 
-  /** Updates that the open round needs to close. */
+  /** The number of updates that a round needs to close. */
   public int quorum() {
     return run.definition().getParticipation().getQuorum();
   }
@@ -958,8 +962,8 @@ public final class RunState {
   }
 
   /**
-   * The next opening: of the next round, or of the open one with more agents. The coordinator
-   * checks whether the mask is there.
+   * Creates the entry that opens the next round, or reopens the current one with more agents. The
+   * coordinator must check that the round's mask has been published.
    *
    * @return empty if no round may open now, or nobody is left to ask
    */
@@ -991,7 +995,7 @@ public final class RunState {
             null));
   }
 
-  /** Agents that a round may ask. */
+  /** The agents that a round may ask: those that are neither missing nor excluded. */
   private Stream<String> askable() {
     return agents.entrySet().stream()
         .filter(agent -> !agent.getValue().getMissing() && !agent.getValue().getExcluded())
@@ -1010,8 +1014,8 @@ public final class RunState {
   }
 
   /**
-   * The agents that the open round has asked already, and a draw of the others that are not
-   * missing.
+   * The agents that the open round has asked already, plus a random selection of the askable
+   * others.
    */
   private List<String> participantsOf(int round) {
     List<String> others = without(askableWithout(absentKeepers()), participants.keySet());
@@ -1021,12 +1025,13 @@ public final class RunState {
   }
 
   /**
-   * The entry that closes the open round.
+   * Creates the entry that closes the open round.
    *
    * @param contributors in ascending order; an empty list drops the round
-   * @param aggregatesDigest of the round before; empty for the first round
-   * @param deltasDigest of the deltas of the round before, without importance
-   * @param voided aggregate shards of the round before whose sum was out of range
+   * @param aggregatesDigest the digest of the previous round's aggregates; empty for the first
+   *     round
+   * @param deltasDigest the same for its deltas only, without importance
+   * @param voided the number of the previous round's aggregate shards whose sum was out of range
    */
   public RoundClosed closing(
       CloseReason reason,
@@ -1079,9 +1084,9 @@ public final class RunState {
   }
 
   /**
-   * The entry that ends the run.
+   * Creates the entry that ends the run.
    *
-   * @param aggregatesDigest of the last round
+   * @param aggregatesDigest the digest of the last round's aggregates
    */
   public RunFinished finishing(Instant at, ByteBuffer aggregatesDigest) {
     RunFinished finished =

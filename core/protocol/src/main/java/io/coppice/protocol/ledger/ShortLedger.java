@@ -13,17 +13,20 @@ import java.util.Optional;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * The copy of a large open run's ledger that its agents read. Its size does not depend on the
- * number of agents. The coordinator writes it with this class, and the audit repeats that.
+ * Derives the <em>short ledger</em> of a large open run: a copy of the ledger without its lists of
+ * agents, so that what each agent reads does not grow with their number. The coordinator writes it
+ * with this class, and the audit recomputes it.
  */
 /*
  * Joins and rejections are left out. RoundClosed has a summary in place of its lists. Its digest is
- * that of the short form, so agents can still recompute the link that they sign.
+ * that of the short form in both ledgers, so agents can still recompute the hash chain that they
+ * sign.
  *
- * RoundOpened has the highest rank that was drawn in place of its participants. An agent with a
- * lower rank may not be a participant, for example because it has joined too late. It then uploads
- * in vain. If the round opens again, it may need exactly that agent. So a second opening names the
- * agents that it adds, and these send an update even if they have sent one before.
+ * In place of its participants, RoundOpened has the highest rank that ClientSelection drew. An
+ * agent with a lower rank may still not be a participant, for example because it joined too late,
+ * and then its update is rejected. If the round reopens, it may need exactly that agent. So a
+ * second opening names the agents that it adds, and these send an update even if they have sent one
+ * before.
  */
 public final class ShortLedger {
 
@@ -81,7 +84,10 @@ public final class ShortLedger {
     return to;
   }
 
-  /** Whether a short opening asks an agent by its rank, provided that it has joined in time. */
+  /**
+   * Whether an agent's rank is among those that a short {@code RoundOpened} asks. The agent is a
+   * participant only if it has also joined in time.
+   */
   static boolean draws(RunDefinition run, RoundOpened opened, String agentId) {
     return opened.getHighestRank() != null && rank(run, opened, agentId) <= opened.getHighestRank();
   }

@@ -44,7 +44,8 @@ import java.util.stream.IntStream;
 import org.apache.avro.specific.SpecificRecord;
 
 /**
- * A cluster's log: finds runs and what they hold, and writes definitions and commands.
+ * The entry point to a cluster's log. It opens readers and writers, finds runs and their records,
+ * and writes definitions and commands.
  *
  * @param transport connects all its readers and writers
  * @param ledger the cache of definitions and ledgers that readers share; empty if each reader
@@ -58,7 +59,9 @@ public record EventLog(
     Optional<SharedLedger> ledger,
     Consumer<Entry> observer) {
 
-  /** The longest transaction that brokers allow by default. Only a model's upload asks for it. */
+  /**
+   * The longest transaction timeout that brokers allow by default. Only initial weights need it.
+   */
   private static final Duration MAX_UPLOAD_TIME = Duration.ofMinutes(15);
 
   private static final int UPLOAD_STEP_BYTES = 2 << 20;
@@ -91,7 +94,7 @@ public record EventLog(
     return new EventLog(cluster, transport, serdes);
   }
 
-  /** A reader that may leave out the records of other runs. */
+  /** A reader for one run. It may also return the records of other runs, so callers must filter. */
   public LogReader reader(String runId) {
     return reader(transport.source(runId));
   }
@@ -286,7 +289,7 @@ public record EventLog(
       String key = LogKeys.checkpoint(run.id(), shard.getShard());
       writer.sendByShard(run, Topic.MODELS, serdes.checkpoints, key, shard.getShard(), shard);
       if (sent - flushed >= UPLOAD_STEP_BYTES) {
-        writer.flush(); // otherwise the producer's buffer would count as sent
+        writer.flush(); // otherwise buffered bytes would count as sent
         flushed = sent;
         progress.reached(sent);
       }
@@ -386,7 +389,7 @@ public record EventLog(
         });
   }
 
-  /** A run's present state as its agents see it. In a large open run, it lacks the agents. */
+  /** A run's current state as its agents see it. In a large open run, it has no list of agents. */
   public RunState state(RunDefinition run) {
     RunRecords records = rounds(run);
     read(run, Topic.ROUNDS, run.since(), records::ledger);
@@ -394,7 +397,7 @@ public record EventLog(
   }
 
   private RunRecords rounds(RunDefinition run) {
-    // Ignored records are not logged here, because followers log them.
+    // Ignored records are not logged here, because the services that follow the run log them.
     return new RunRecords(serdes, RunState.ofRounds(run), 1, ignored -> {});
   }
 

@@ -8,7 +8,8 @@ import java.util.SortedSet;
 import java.util.function.BiConsumer;
 
 /**
- * The log as evidence: that of a cluster, or a copy. Different threads may use different cursors.
+ * The records that an audit checks, from a cluster's log or from a copy of it. Different threads
+ * may use different cursors.
  */
 public interface EvidenceSource extends AutoCloseable {
 
@@ -34,7 +35,10 @@ public interface EvidenceSource extends AutoCloseable {
     return readFrom(run, topic, partition, offsets.first());
   }
 
-  /** Waits a moment for new records of an open cursor. Returns false if it cannot get any. */
+  /**
+   * Waits briefly for new records in a partition with an open cursor. Returns false if this source
+   * cannot deliver any.
+   */
   default boolean awaitMore(Topic topic, int partition) {
     return false;
   }

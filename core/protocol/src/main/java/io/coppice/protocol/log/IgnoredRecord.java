@@ -1,7 +1,7 @@
 package io.coppice.protocol.log;
 
 /**
- * An invalid record, which followers of its run skip (docs/architecture.md).
+ * An invalid record, which the readers of its run skip (docs/architecture.md).
  *
  * @param detail one sentence: what was found, and what was expected
  */

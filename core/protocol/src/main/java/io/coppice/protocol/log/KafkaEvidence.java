@@ -24,7 +24,7 @@ import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.errors.TimeoutException;
 
-/** The log of a cluster as evidence. */
+/** Reads the records for an audit from a cluster's log, directly or through a relay. */
 public final class KafkaEvidence implements EvidenceSource {
 
   private static final Duration POLL = Duration.ofMillis(100);
@@ -201,8 +201,8 @@ public final class KafkaEvidence implements EvidenceSource {
     }
 
     /**
-     * Repeats a read until the offset moves. Timeouts and missing permissions do not mean that the
-     * log is damaged.
+     * Repeats a read until the offset moves. A Kafka error is reported as a damaged log, unless it
+     * is an interrupt, a timeout or a missing permission.
      */
     private void advance(Place place, LongSupplier offset, Runnable attempt) {
       long position = offset.getAsLong();

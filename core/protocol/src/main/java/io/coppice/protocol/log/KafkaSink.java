@@ -11,7 +11,7 @@ import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Writes to Kafka's brokers. */
+/** Writes records directly to Kafka's brokers, with a transactional producer. */
 final class KafkaSink implements RecordSink {
 
   private final ClusterConfig cluster;

@@ -25,7 +25,7 @@ final class KafkaSource implements RecordSource {
   private final ClusterConfig cluster;
   private final KafkaConsumer<String, byte[]> consumer;
 
-  /** The assigned partitions. They stay assigned, because Kafka would drop what it read ahead. */
+  /** The assigned partitions. They stay assigned, or the consumer would drop prefetched records. */
   private final Map<TopicPartition, Place> places = new HashMap<>();
 
   /** The offsets at which the last fetch ended. A fetch from exactly there needs no seek. */
@@ -133,8 +133,9 @@ final class KafkaSource implements RecordSource {
   }
 
   /**
-   * Reads one batch at a time. A poll that stops at the batch's last record leaves it in the
-   * client's buffer, which keeps the client from reading ahead.
+   * Reads one record batch at a time, so that unwanted records are not downloaded. A poll that
+   * stops at the batch's last record leaves the batch in the consumer's buffer, which keeps the
+   * consumer from prefetching.
    */
   @Override
   public Fetched fetchOnly(Place place, List<Long> offsets, Duration atMost) {

@@ -2,7 +2,7 @@ package io.coppice.protocol.log;
 
 import io.coppice.schemas.Topic;
 
-/** The place of a record in the log. */
+/** The position of a record in the log: topic, partition and offset. */
 public record LogPosition(Topic topic, int partition, long offset) {
 
   public static LogPosition of(LogReader.Entry entry) {

@@ -14,7 +14,10 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 
-/** Follows partitions of the log. Returns committed records only. Used by one thread. */
+/**
+ * Reads committed records from chosen partitions of the log, and tracks its offset in each. Not
+ * thread-safe.
+ */
 public final class LogReader implements AutoCloseable {
 
   /**
@@ -128,7 +131,7 @@ public final class LogReader implements AutoCloseable {
     boolean hasSkipped = false;
     for (int p = 0; p < records.length; p++) {
       Place place = new Place(topic, p);
-      long start = ends.get(place) - records[p] - 1; // the commit takes an offset, too
+      long start = ends.get(place) - records[p] - 1; // the commit marker takes an offset, too
       hasSkipped |= start > positions.get(place);
       positions.merge(place, start, Math::max);
     }
@@ -195,7 +198,7 @@ public final class LogReader implements AutoCloseable {
     return position == null ? OptionalLong.empty() : OptionalLong.of(position);
   }
 
-  /** Records of the followed partitions that are still to be read, as of the last poll. */
+  /** The consumer lag over the followed partitions, as of the last poll. */
   public long lag() {
     return lag;
   }
@@ -217,8 +220,8 @@ public final class LogReader implements AutoCloseable {
   }
 
   /**
-   * Reads some of the records at these offsets, and removes the offsets that it has passed. Those
-   * beyond the end of the log are removed, too.
+   * Reads the next few of the records at these offsets, and removes from the set the offsets that
+   * it has passed. Offsets beyond the end of the log are removed, too.
    */
   List<Entry> pick(Place place, NavigableSet<Long> offsets, Duration atMost) {
     RecordSource.Fetched fetched = source.fetchOnly(place, List.copyOf(offsets), atMost);

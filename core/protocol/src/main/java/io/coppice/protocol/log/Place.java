@@ -2,7 +2,7 @@ package io.coppice.protocol.log;
 
 import io.coppice.schemas.Topic;
 
-/** A partition of the log. */
+/** One partition of one topic, like Kafka's {@code TopicPartition}. */
 public record Place(Topic topic, int partition) {
 
   public static Place of(LogReader.Entry entry) {

@@ -27,15 +27,16 @@ import io.coppice.schemas.UpdateSubmitted;
 import java.util.Optional;
 
 /**
- * Checks a single record of a run: its place, its digest, and whether it fits the definition.
- * {@link RunState} and {@code ModelFold} check whether it fits the records before it. Immutable.
+ * Checks a single record of a run: its key and partition, its digest, and whether it fits the
+ * definition. {@link RunState} and {@code ModelFold} check whether it fits the records before it.
+ * Immutable.
  *
  * @param shardPartitions number of partitions of the topics that are partitioned by shard
  */
 /*
- * A record that passes may still be forged: anybody with write access to a topic can write
- * well-formed records. The ledger's chain and the audit find forgeries later. These checks only
- * make sure that a follower can safely fold the record.
+ * A record that passes may still be forged, because anybody with write access to a topic can write
+ * well-formed records. The ledger's hash chain and the audit find forgeries later. These checks
+ * only make sure that a reader can safely apply the record.
  */
 public record RecordChecks(RunDefinition run, int shardPartitions) {
 
@@ -54,7 +55,10 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
     throwIf(ModelRules.mask(run, mask));
   }
 
-  /** Checks an aggregate without its round, which may not be known yet. The fold does the rest. */
+  /**
+   * Checks an aggregate's shard on its own, because the reader may not have seen its round close
+   * yet. {@code ModelFold} compares it with the round later.
+   */
   void aggregate(Entry entry, AggregateShard shard) throws UnfitRecordException {
     isAt(
         entry,

@@ -23,9 +23,11 @@ public interface RecordSource extends AutoCloseable {
   long END = Long.MAX_VALUE;
 
   /**
-   * @param entries in the order of their partitions
+   * The result of one fetch.
+   *
+   * @param entries the records, in offset order within each partition
    * @param next for each partition that was asked for, the offset to continue from
-   * @param lag records that are still to be read in these partitions
+   * @param lag the number of records that are still to be read in these partitions
    */
   record Fetched(List<Entry> entries, Map<Place, Long> next, long lag) {
 
@@ -56,7 +58,7 @@ public interface RecordSource extends AutoCloseable {
    */
   Map<Place, Long> offsets(Collection<Place> places, long since);
 
-  /** Like {@link #offsets}, but may skip records whose keys come again, as compaction does. */
+  /** Like {@link #offsets}, but may skip records that a later one with the same key replaces. */
   default Map<Place, Long> newest(Collection<Place> places, long since) {
     return offsets(places, since);
   }

@@ -20,8 +20,8 @@ import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
 
 /**
- * Decodes and checks the records of one run. Invalid ones are reported and skipped. Records must
- * come in the order of their partition. Used by one thread.
+ * Decodes and checks the records of one run. Invalid ones are reported and skipped. Each
+ * partition's records must be passed in offset order. Not thread-safe.
  */
 public final class RunRecords {
 
@@ -38,7 +38,7 @@ public final class RunRecords {
   private int nextMask;
 
   /**
-   * @param state before the first entry of the ledger that will be read
+   * @param state the run's state before the first entry of the ledger that will be read
    * @param shardPartitions number of partitions of the topics that are partitioned by shard
    * @param ignored gets every record that is skipped
    */
@@ -51,8 +51,8 @@ public final class RunRecords {
   }
 
   /**
-   * Starts from a new state, for callers that read the whole ledger or no ledger. Not for a short
-   * ledger.
+   * Starts from an empty state, for callers that read the whole ledger or none of it. It cannot
+   * read a short ledger.
    */
   public RunRecords(
       LogSerdes serdes, RunDefinition run, int shardPartitions, IgnoredRecord.Listener ignored) {

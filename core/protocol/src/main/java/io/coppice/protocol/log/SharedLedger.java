@@ -71,7 +71,7 @@ public final class SharedLedger {
   /**
    * Wraps a reader's source, so that it gets {@link #TOPICS} from the shared memory.
    *
-   * @param own answers all questions about offsets, and fetches the other topics
+   * @param own the reader's source, which looks up all offsets, and fetches the other topics
    */
   RecordSource around(RecordSource own) {
     readers.incrementAndGet();

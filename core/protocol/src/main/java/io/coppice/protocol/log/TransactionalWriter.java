@@ -80,7 +80,7 @@ public final class TransactionalWriter implements AutoCloseable {
         && !cluster.isRelayed()
         && shard > 0
         && shard % partitions(topic) == 0) {
-      flush(); // brokers deliver whole batches, and a keeper wants only its own shards
+      flush(); // brokers deliver whole batches, but a keeper wants only its shards
     }
     send(topic, run.partitionOf(shard, partitions(topic)), serde, key, record);
   }

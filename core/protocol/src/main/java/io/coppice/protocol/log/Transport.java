@@ -28,7 +28,7 @@ public interface Transport {
 
   RecordSource source();
 
-  /** A source that may leave out the records of other runs. */
+  /** A source for one run. It may also return the records of other runs. */
   default RecordSource source(String runId) {
     return source();
   }
@@ -39,8 +39,10 @@ public interface Transport {
   }
 
   /**
-   * @param id must be the same after a restart. A new sink with this id fences the old one and
-   *     aborts its open transaction
+   * Opens a transactional writer.
+   *
+   * @param id the transactional id, which must be the same after a restart. A new sink with this id
+   *     fences the old one and aborts its open transaction
    * @param longest the timeout of a transaction; empty for the default
    */
   RecordSink sink(String id, Optional<Duration> longest);

@@ -4,7 +4,7 @@ import io.coppice.protocol.Fault;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
 import java.util.Locale;
 
-/** A record is invalid; readers skip it. */
+/** Thrown for an invalid record, which readers then skip. */
 public final class UnfitRecordException extends Exception {
 
   private final Reason reason;

@@ -12,8 +12,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Blinds one update: adds a pad of every keeper to every shard. Every update has new pads.
- * Otherwise anybody could read the difference of two updates.
+ * Blinds one update for secure aggregation. To every shard it adds one <em>pad</em> per keeper:
+ * pseudorandom numbers that only the agent and that keeper can derive. Every update gets new pads,
+ * because otherwise anybody could read the difference of two updates.
  */
 public final class Blinder {
 
@@ -68,9 +69,9 @@ public final class Blinder {
   }
 
   /**
-   * Blinds a shard.
+   * Converts one shard to fixed point, and adds the pads.
    *
-   * @param values a whole vector
+   * @param values the whole vector
    * @param from index of the shard's first value
    */
   public ByteBuffer blind(ShardKind kind, int shard, float[] values, int from, int count) {
@@ -81,7 +82,7 @@ public final class Blinder {
             .encode(run, values, from, count, roundingSeed + shard));
   }
 
-  /** Blinds a shard of whole numbers, which are in the run's encoding. */
+  /** Adds the pads to a shard that is already encoded as the run's fixed-point integers. */
   public ByteBuffer blind(ShardKind kind, int shard, ByteBuffer numbers) {
     int bytesPerValue = FixedPoint.of(run, round, kind, shard).bytesPerValue();
     IntegerSum sum =

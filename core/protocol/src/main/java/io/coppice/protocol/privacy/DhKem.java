@@ -14,15 +14,16 @@ import javax.crypto.SecretKey;
 import org.bouncycastle.math.ec.rfc7748.X25519;
 
 /**
- * DHKEM(X25519, HKDF-SHA256) of RFC 9180, section 4.1. It gives the same secrets as the JDK's, on
- * Bouncy Castle's much faster curve. Every round needs one secret per agent and keeper.
+ * DHKEM(X25519, HKDF-SHA256) of RFC 9180, section 4.1. It gives the same secrets as the JDK's, but
+ * uses Bouncy Castle's much faster X25519. Speed matters, because every round needs one secret per
+ * agent and keeper.
  */
 final class DhKem {
 
-  /** The length of a key, an encapsulation and a secret. */
+  /** The length in bytes of a key, of an encapsulation, and of a secret. */
   static final int BYTES = 32;
 
-  /** The protocol's version, and the suite with the id 0x0020. */
+  /** HPKE's version label, followed by the suite id for KEM 0x0020. */
   private static final byte[] SUITE = ascii("HPKE-v1KEM\0\040");
 
   private static final SecureRandom RANDOM = new SecureRandom();

@@ -6,12 +6,16 @@ import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.function.DoublePredicate;
 
-/** The arithmetic of differential privacy for single records: noise, and what it guarantees. */
+/**
+ * The privacy accountant of runs with differential privacy. It calibrates the Gaussian noise to a
+ * run's epsilon, and converts the privacy loss of several rounds or runs back to an epsilon.
+ */
 /*
- *  Each round publishes a sum with normal noise, to which a record adds a vector of limited length.
- *  That is Gaussian differential privacy (Dong, Roth and Su, 2022): mu is this length divided by
- *  the noise's deviation. Squares of mu add up over rounds and runs, exactly, even if an attacker
- *  chooses each round after it has seen the last. Balle and Wang (2018) convert mu to epsilon.
+ * Each round publishes a sum with Gaussian noise, to which one record adds a vector of limited L2
+ * norm, the sensitivity. That is Gaussian differential privacy (Dong, Roth and Su, 2022), where mu
+ * is the sensitivity divided by the noise's standard deviation. The squares of mu add up exactly
+ * over rounds and runs, even if an attacker chooses each round after seeing the last. Balle and
+ * Wang (2018) give the conversion from mu to epsilon.
  */
 public final class GaussianAccountant {
 
@@ -27,7 +31,10 @@ public final class GaussianAccountant {
     return muSquared(run.definition().getPrivacy().getEpsilon()) / run.definition().getRounds();
   }
 
-  /** The square of mu that a run with epsilon spends, together with the histograms before it. */
+  /**
+   * The privacy loss of a whole run as mu squared, including that of any histograms from which its
+   * preprocessing was derived.
+   */
   public static double muSquared(TrainingRun run) {
     Double statistics = run.getPrivacy().getStatisticsEpsilon();
     return muSquared(run.getPrivacy().getEpsilon())
@@ -45,8 +52,9 @@ public final class GaussianAccountant {
   }
 
   /**
-   * Room for the noise of all keepers in a sum: at least eight deviations, because mu is at least
-   * epsilon / 5. The formula avoids functions whose last bit could differ between programs.
+   * The headroom that a sum needs for the noise of all keepers. It is at least eight standard
+   * deviations, because mu is at least epsilon / 5. The formula avoids functions whose last bit
+   * could differ between implementations.
    */
   static double room(RunDefinition defined) {
     TrainingRun run = defined.definition();
@@ -54,13 +62,13 @@ public final class GaussianAccountant {
     return 40 * defined.sensitivity(0) * Math.sqrt(draws) / run.getPrivacy().getEpsilon();
   }
 
-  /** The square of mu that an epsilon allows. */
+  /** The privacy loss, as mu squared, that corresponds to an epsilon at {@link #DELTA}. */
   public static double muSquared(double epsilon) {
     double mu = least(tried -> delta(tried, epsilon) > DELTA);
     return mu * mu;
   }
 
-  /** The epsilon that a square of mu guarantees. */
+  /** The epsilon that a privacy loss, given as mu squared, guarantees at this delta. */
   public static double epsilon(double muSquared, double delta) {
     return muSquared == 0 ? 0 : least(tried -> delta(Math.sqrt(muSquared), tried) <= delta);
   }
@@ -74,7 +82,10 @@ public final class GaussianAccountant {
         .toPlainString();
   }
 
-  /** How often the best attacker guesses whether a record was used, if both are equally likely. */
+  /**
+   * The highest accuracy of a membership inference attack, from 0.5 to 1: how often an attacker can
+   * guess whether a record was used, if both cases are equally likely.
+   */
   public static double rightGuesses(double muSquared) {
     return 1 - tail(Math.sqrt(muSquared) / 2);
   }
@@ -121,7 +132,8 @@ public final class GaussianAccountant {
   }
 
   /**
-   * Tail / density, by a series or a continued fraction (Abramowitz and Stegun, 26.2.11 and 14).
+   * The Mills ratio of the standard normal distribution, tail divided by density. It uses a series
+   * or a continued fraction (Abramowitz and Stegun, 26.2.11 and 26.2.14).
    */
   private static double millsRatio(double x) {
     double rest = 0;

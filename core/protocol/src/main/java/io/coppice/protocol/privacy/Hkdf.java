@@ -19,12 +19,12 @@ final class Hkdf {
 
   private Hkdf() {}
 
-  /** The pseudorandom key of the concatenated parts. */
+  /** HKDF-Extract: derives a pseudorandom key from the concatenated parts. */
   static SecretKey extract(byte[]... material) throws GeneralSecurityException {
     return derive("Generic", HKDFParameterSpec.ofExtract().addIKM(concat(material)).extractOnly());
   }
 
-  /** The key for an algorithm, and for the purpose that the concatenated parts name. */
+  /** HKDF-Expand: derives a key for an algorithm. The concatenated parts are the info string. */
   static SecretKey expand(SecretKey extracted, String algorithm, byte[]... info)
       throws GeneralSecurityException {
     return derive(algorithm, HKDFParameterSpec.expandOnly(extracted, concat(info), KEY_BYTES));

@@ -17,9 +17,10 @@ import javax.crypto.KEM;
 import javax.crypto.SecretKey;
 
 /**
- * Gives an agent and a keeper a shared secret without an answer from the keeper. It combines
- * DHKEM(X25519, HKDF-SHA256) of RFC 9180 with ML-KEM-768 of FIPS 203, and is secure if either is.
- * The log is kept forever, and a future quantum computer may break X25519.
+ * A key encapsulation mechanism, which gives an agent and a keeper a shared secret without a reply
+ * from the keeper. It combines DHKEM(X25519, HKDF-SHA256) of RFC 9180 with ML-KEM-768 of FIPS 203,
+ * and is secure if either is. Both are used because the log is kept forever, and a future quantum
+ * computer may break X25519.
  */
 final class HybridKem {
 
@@ -29,7 +30,7 @@ final class HybridKem {
   private static final int ML_KEM_BYTES = 1088;
   private static final int ML_KEM_KEY_BYTES = 1184;
 
-  // What precedes a public key in DER.
+  // The fixed headers before a raw public key in its DER encoding.
   private static final byte[] X25519_PREFIX = HexFormat.of().parseHex("302a300506032b656e032100");
   private static final byte[] ML_KEM_PREFIX =
       HexFormat.of().parseHex("308204b2300b0609608648016503040402038204a100");
@@ -37,7 +38,7 @@ final class HybridKem {
   static final int ENCAPSULATION_BYTES = DhKem.BYTES + ML_KEM_BYTES;
 
   /**
-   * @param encapsulation tells the keeper the secret
+   * @param encapsulation the ciphertext from which the keeper recovers the secret
    */
   record Encapsulated(SecretKey secret, ByteBuffer encapsulation) {}
 

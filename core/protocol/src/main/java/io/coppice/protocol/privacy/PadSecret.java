@@ -31,7 +31,7 @@ final class PadSecret {
   }
 
   /**
-   * The purpose of a secret. Another context gives other pads.
+   * What a secret is bound to. The same secret gives different pads in another context.
    *
    * @param definition digest of the run's definition
    * @param agentId the update's sender
@@ -51,7 +51,7 @@ final class PadSecret {
   }
 
   /**
-   * @param encapsulation tells the keeper the secret
+   * @param encapsulation the ciphertext from which the keeper recovers the secret
    */
   record Fresh(PadSecret secret, ByteBuffer encapsulation) {}
 
@@ -69,10 +69,11 @@ final class PadSecret {
   }
 
   /**
-   * A secret of the keeper alone, for the noise of one sum. It is the same after a crash. Otherwise
-   * an attacker could average two unblindings of one sum to reduce the noise.
+   * A secret that only the keeper knows, which seeds the noise of one sum. It is deterministic, so
+   * that a keeper adds the same noise after a crash. Otherwise an attacker could average two
+   * unblindings of one sum to reduce the noise.
    *
-   * @param sum a digest of everything that makes the sum
+   * @param sum a digest of everything that determines the sum
    */
   static PadSecret ofKeeper(RunKeys keys, ByteBuffer sum) throws GeneralSecurityException {
     return new PadSecret(
@@ -82,9 +83,9 @@ final class PadSecret {
   }
 
   /**
-   * The pad of a shard.
+   * Derives a shard's pad: an AES-CTR key stream, under a key for this shard alone.
    *
-   * @param bytes its length
+   * @param bytes the pad's length
    */
   ByteBuffer pad(ShardKind kind, int shard, int bytes) throws GeneralSecurityException {
     byte[] info = new byte[ContentDigest.BYTES];

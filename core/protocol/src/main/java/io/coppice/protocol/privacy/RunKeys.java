@@ -11,7 +11,10 @@ import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.PrivateKey;
 
-/** A keeper's private keys for one run. Without them, what agents sent in the run stays secret. */
+/**
+ * A keeper's key pairs for one run. Without the private keys, nobody can derive the keeper's pads,
+ * so the agents' single updates stay secret.
+ */
 public record RunKeys(KeyPair x25519, KeyPair mlKem) {
 
   public static RunKeys create() {

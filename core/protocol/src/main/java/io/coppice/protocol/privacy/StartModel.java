@@ -13,6 +13,8 @@ public final class StartModel {
   private StartModel() {}
 
   /**
+   * Digests a mask together with the parameters.
+   *
    * @param parameters all parameters in layout order; pruned ones have their last value. If an
    *     agent begins with a checkpoint, all of the checkpoint's values
    */

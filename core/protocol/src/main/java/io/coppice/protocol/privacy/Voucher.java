@@ -29,7 +29,7 @@ public final class Voucher {
     return partner + "-agent";
   }
 
-  /** Vouches for a year for the agent that uses the partner's own key. */
+  /** Signs a voucher, valid for a year, for the agent that uses the partner's own key. */
   public static TrustedKey agentOf(String partner, KeyPair key) {
     return sign(
         agentOf(partner),
@@ -58,7 +58,7 @@ public final class Voucher {
   }
 
   /**
-   * Whether a partner has vouched for an agent, now or earlier.
+   * Whether the agent's voucher has its partner's signature. The expiry date is not checked.
    *
    * @param partnerKey the partner's public key
    */
@@ -66,7 +66,9 @@ public final class Voucher {
     return Signatures.isSigned(content(agent), agent.getVoucher(), partnerKey);
   }
 
-  /** Why a private run must not begin today with these agents. */
+  /**
+   * Names the first voucher of a private run that is forged or has expired; empty if all are valid.
+   */
   public static Optional<String> fault(TrainingRun run, LocalDate today) {
     Map<String, ByteBuffer> partners =
         run.getPrivacy().getPartners().stream()

@@ -28,7 +28,7 @@ import javax.net.ssl.SSLHandshakeException;
  * A small public file that is downloaded once into the user's cache. It comes through the same
  * proxy and with the same certificate authorities as a relay's answers.
  *
- * @param sha256 of its content, in hexadecimal
+ * @param sha256 the digest of its content, in hexadecimal
  * @param environment may have {@code XDG_CACHE_HOME}, {@code HTTPS_PROXY} and {@code NO_PROXY}
  */
 public record CachedFile(URI address, String sha256, Map<String, String> environment) {

@@ -27,7 +27,7 @@ import java.util.Properties;
 
 /**
  * What an operator gives a partner: where the relay is, and a single-use key. The partner signs its
- * own new key with that key, so the relay need not store a secret.
+ * own new public key with the invitation's key, so the relay need not store a secret.
  *
  * @param expires the last day on which the relay accepts the invitation, in UTC
  * @param certificate as in {@link Membership}

@@ -13,11 +13,12 @@ import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
 
 /**
- * Five words for a public key, to compare by phone.
+ * Turns a public key into a fingerprint of five words, which people can compare by phone.
  *
- * <p>They have 50 bits. The hash is slow on purpose, so nobody can search for another key with the
- * same words. Each partner has words of its own. With one phrase for all keys, the operator would
- * only need two colliding lists, which is far easier.
+ * <p>The words carry 50 bits. The hash is slow on purpose, so that nobody can search for another
+ * key with the same words. Each partner's key has its own words. With one fingerprint for all keys,
+ * the operator would only need to find any two lists of keys that collide, which is far easier (a
+ * birthday attack).
  */
 public final class KeyWords {
 

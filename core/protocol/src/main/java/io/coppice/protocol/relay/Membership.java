@@ -17,10 +17,11 @@ import java.util.TreeMap;
  * How a partner reaches a relay and proves who it is. It is a part of the client properties, so
  * every command that takes {@code --command-config} can read through the relay.
  *
- * @param address of the relay, such as {@code https://fl.example.org:8443}
+ * @param address the relay's address, such as {@code https://fl.example.org:8443}
  * @param keyFile the partner's key
- * @param certificate of the relay in base64; empty if a public authority vouches for it
- * @param proxy as in {@link Proxy}; empty for that of the environment
+ * @param certificate the relay's TLS certificate in base64; empty if a public authority vouches for
+ *     it
+ * @param proxy as in {@link Proxy}; empty to use the environment's proxy
  */
 public record Membership(
     String address,
@@ -85,7 +86,10 @@ public record Membership(
     return lines.toString();
   }
 
-  /** Returns a copy with the proxy of this environment, for a service that starts without it. */
+  /**
+   * Returns a copy that names the current environment's proxy, unless it has one already. A system
+   * service needs that, because it starts without these environment variables.
+   */
   public Membership withProxyInUse() {
     return new Membership(
         address,

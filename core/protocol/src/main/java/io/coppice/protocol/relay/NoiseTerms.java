@@ -8,7 +8,7 @@ import java.util.Optional;
  * choose an epsilon and keepers that all partners accept. It follows from the owner's answers and
  * from public runs, never from the data. Partners enforce their terms themselves.
  *
- * @param limit the epsilon of all runs together; infinite for no limit
+ * @param limit the privacy budget: the epsilon of all runs together; infinite for no limit
  * @param spent the privacy loss so far, as mu squared (see {@code GaussianAccountant}), that counts
  *     against the limit of each person, new ones included
  * @param isPerPerson whether further runs count only for the people who are in them
@@ -17,14 +17,14 @@ import java.util.Optional;
 public record NoiseTerms(
     Need need, double limit, double spent, boolean isPerPerson, boolean runsKeeper) {
 
-  /** The limit of an owner who has not chosen one. */
+  /** The privacy budget, as epsilon, of an owner who has not chosen one. */
   public static final int DEFAULT_LIMIT = 8;
 
   /** Whether runs need differential privacy. */
   public enum Need {
     REQUIRED,
     OPTIONAL,
-    /** The owner of a table has not answered yet. That counts as required. */
+    /** The owner of tabular data has not answered yet. That counts as required. */
     UNANSWERED
   }
 

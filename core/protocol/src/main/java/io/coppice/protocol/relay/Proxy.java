@@ -22,7 +22,7 @@ record Proxy(String host, int port, Optional<String> credentials) {
 
   private static final int DEFAULT_PORT = 3128;
 
-  /** Lets Java send a password to a proxy in front of HTTPS. Java reads this setting only once. */
+  /** Lets Java send Basic credentials to a proxy for HTTPS tunnels. Java reads this only once. */
   static void allowPasswords() {
     System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
   }

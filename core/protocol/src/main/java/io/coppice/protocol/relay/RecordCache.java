@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Large values of records on a partner's disk, in files named by their SHA-256. The relay's index
- * still says what the log holds, so the cache stays right after a restore, archiving or compaction.
- * Processes share it without locks: a damaged file counts as missing.
+ * Caches large record values on a partner's disk, in files named by their SHA-256. The relay's
+ * index still decides which records exist, so the cache stays correct after a restore, archiving or
+ * compaction. Processes share it without locks, because a damaged file just counts as missing.
  */
 final class RecordCache {
 

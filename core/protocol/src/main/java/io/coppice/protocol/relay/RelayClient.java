@@ -36,10 +36,10 @@ import javax.net.ssl.SSLException;
  */
 public final class RelayClient {
 
-  /** Marks a refusal that a new login can lift. */
+  /** The response header that tells the client to log in again. */
   public static final String LOGIN_HEADER = "Coppice-Login";
 
-  /** Marks a request that the relay may already have done. */
+  /** The request header that marks a retry, which the relay may have carried out already. */
   public static final String REPEATED_HEADER = "Coppice-Repeated";
 
   /** How long a request is retried by default. Restarting a relay takes a few seconds. */
@@ -70,7 +70,7 @@ public final class RelayClient {
    * A request that may be sent several times.
    *
    * @param pause how long the relay may wait before it answers
-   * @param isRepeated whether the relay may already have done it
+   * @param isRepeated whether the relay may have carried it out already
    */
   record Request(String method, String path, byte[] body, Duration pause, boolean isRepeated) {
 
@@ -97,7 +97,7 @@ public final class RelayClient {
    */
   record Answer(int status, boolean wantsLogin, byte[] body, boolean isWhole) {}
 
-  /** Collects an answer. */
+  /** Collects a response's body as it arrives, and notes when the last byte came. */
   private final class Arrival implements HttpResponse.BodyHandler<Void> {
     private final ByteArrayOutputStream body = new ByteArrayOutputStream();
     private volatile int status;
@@ -200,7 +200,7 @@ public final class RelayClient {
     return new Traffic(sent.sum(), received.sum());
   }
 
-  /** Whether any request has got a byte lately. */
+  /** Whether any request has received a byte within {@link #MAX_SILENCE}. */
   boolean hearsRelay() {
     return System.nanoTime() - heard < MAX_SILENCE.toNanos();
   }
@@ -241,7 +241,7 @@ public final class RelayClient {
   private synchronized String login(String expired) {
     if (token == null || token.equals(expired)) {
       Answer answer = tryLogin();
-      // A challenge counts once, so a login whose answer was lost needs a new one.
+      // A challenge is single-use, so a login whose response was lost needs a new one.
       for (int tries = 1; tries < MAX_LOGINS && answer.wantsLogin(); tries++) {
         answer = tryLogin();
       }
@@ -288,7 +288,9 @@ public final class RelayClient {
             : sentence);
   }
 
-  /** Repeats a request until there is an answer that another try would not change. */
+  /**
+   * Retries a request with exponential backoff, until the status is neither 429 nor a server error.
+   */
   private Answer answer(
       Supplier<Request> tries, String authorization, Duration patience, IntConsumer arrived) {
     long giveUp = System.nanoTime() + patience.toNanos();

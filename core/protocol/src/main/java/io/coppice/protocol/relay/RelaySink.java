@@ -147,7 +147,10 @@ final class RelaySink implements RecordSink {
     }
   }
 
-  /** The upload of a transaction's next part. Each retry sends fewer bytes. */
+  /**
+   * The upload of a transaction's next part. Each retry sends fewer bytes, in case the link is
+   * slow.
+   */
   private final class Part {
     private final boolean mayCommit;
 

@@ -29,8 +29,8 @@ import org.apache.kafka.common.errors.InterruptException;
 final class RelaySource implements RecordSource {
 
   /**
-   * The longest time that an idle reader waits for {@link RelayTransport#awaitNews} instead of
-   * polling.
+   * The longest time that an idle reader pauses its polls while {@link RelayTransport#awaitNews}
+   * waits on its behalf.
    */
   private static final int MAX_CALM_MINUTES = 60;
 
@@ -149,8 +149,8 @@ final class RelaySource implements RecordSource {
       Wire.Index index = index(from, wait, "");
       isReceiving = !index.named().isEmpty();
       boolean isIdle = index.fetched().lag() == 0 && index.fetched().next().equals(from);
-      // Between runs, only readers of runs and rounds remain. They wait for news instead of
-      // polling.
+      // Between runs, only the topics runs and rounds are read. Their readers stop polling until
+      // the transport's single request for news returns.
       if (isIdle
           && from.keySet().stream()
               .allMatch(at -> at.topic() == Topic.RUNS || at.topic() == Topic.ROUNDS)

@@ -130,7 +130,10 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     client.ask(Request.get("/v1/log"), Duration.ofSeconds(5));
   }
 
-  /** What the relay says about the partners, a line for each. */
+  /**
+   * The relay's list of partners, one per line: its agent's trusted key, or only its name if it has
+   * not joined yet.
+   */
   public String partners() {
     return text(Request.get("/v1/partners"));
   }

@@ -43,6 +43,8 @@ final class TrustedAuthorities {
   private TrustedAuthorities() {}
 
   /**
+   * Returns a TLS context that trusts these certificates.
+   *
    * @param invited the certificate of the invitation in base64
    */
   static SSLContext with(Optional<String> invited) throws GeneralSecurityException, IOException {
