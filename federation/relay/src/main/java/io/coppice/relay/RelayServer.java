@@ -322,8 +322,7 @@ public final class RelayServer implements Service {
 
   private void checkOpen(Partner partner, Request request) {
     if (request.find("round").isPresent()) {
-      String text = request.value("round");
-      long round = text.equals("-1") ? -1 : Request.number(text, Integer.MAX_VALUE);
+      long round = Request.number(request.value("round"), Integer.MAX_VALUE);
       writes.checkOpen(partner, request.word(0), request.value("run"), round);
     }
   }
