@@ -22,6 +22,27 @@ public record ParameterLayout(
     return size - prunableSize;
   }
 
+  /**
+   * The large weights that no mask may prune, such as embedding tables. The small ones, which have
+   * at most one value per neuron, are scales and count like biases.
+   */
+  public List<ParameterTensor> unprunableWeights() {
+    int neurons = prunable.stream().mapToInt(t -> t.shape().getFirst()).max().orElse(0);
+    return tensors.stream()
+        .filter(t -> !t.prunable() && t.role() == ParameterTensor.Role.WEIGHT && t.size() > neurons)
+        .toList();
+  }
+
+  /**
+   * The share of all weights that a mask leaves, including the {@link #unprunableWeights}.
+   *
+   * @param density the share of the prunable weights that it leaves, from 0 to 1
+   */
+  public double weightsLeft(double density) {
+    double whole = unprunableWeights().stream().mapToInt(ParameterTensor::size).sum();
+    return whole == 0 ? density : (density * prunableSize + whole) / (prunableSize + whole);
+  }
+
   /** A layer's tensor, if the layer has one of this role. */
   public Optional<ParameterTensor> find(String layer, ParameterTensor.Role role) {
     return tensors.stream().filter(t -> t.layer().equals(layer) && t.role() == role).findFirst();

@@ -57,10 +57,11 @@ class FirstFigures {
   }
 
   private static String figures(JsonNode run) {
-    double density = run.get("density").asDouble();
+    double whole = run.get("unprunableShare").asDouble();
+    double left = 1 - (1 - whole) * (1 - run.get("density").asDouble());
     return RUN.formatted(
         run.get("run").asText(),
         score(run.get("scoreName").asText(), run.get("score").asDouble()),
-        density == 1 ? "all" : Figures.decimals(100 * density, density < 0.1 ? 1 : 0) + "&nbsp;%");
+        left == 1 ? "all" : Figures.decimals(100 * left, left < 0.1 ? 1 : 0) + "&nbsp;%");
   }
 }

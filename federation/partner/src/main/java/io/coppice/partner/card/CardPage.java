@@ -178,7 +178,8 @@ final class CardPage {
         "Density",
         density == 1
             ? "100 %, not pruned"
-            : Figures.decimals(100 * density, 1) + " % of the weights are left after pruning");
+            : Figures.decimals(100 * density, 1)
+                + " % of the prunable weights are left after pruning");
   }
 
   private static List<?> savings(JsonNode savings) {
