@@ -27,6 +27,12 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
   /** The default number of neurons in each hidden layer of {@link #TABULAR}. */
   public static final int TABULAR_WIDTH = 64;
 
+  /** The name of the network with one hidden layer, for tables under differential privacy. */
+  public static final String SHALLOW = "shallow";
+
+  /** The default number of neurons in the hidden layer of {@link #SHALLOW}. */
+  public static final int SHALLOW_WIDTH = 32;
+
   public Architecture {
     checkArgument(
         stack.output().positions() == 1,
@@ -83,23 +89,28 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
   }
 
   /**
-   * Returns this {@link #TABULAR} network with another number of neurons in each hidden layer.
+   * Returns this {@link #TABULAR} or {@link #SHALLOW} network with another number of neurons in
+   * each hidden layer.
    *
    * @throws IllegalArgumentException if this is another network, or would become too large
    */
   public Architecture withHiddenWidth(int neurons) {
     checkArgument(
-        network.equals(TABULAR),
-        "Only the network %s has a width, but this is %s.",
+        network.equals(TABULAR) || network.equals(SHALLOW),
+        "Only the networks %s and %s have a width, but this is %s.",
         TABULAR,
+        SHALLOW,
         network);
     checkArgument(
         (long) neurons * (2L + stack.input().size() + neurons + classes()) < Integer.MAX_VALUE / 2,
         "Network %s is too large with a width of %d.",
         network,
         neurons);
-    return new Architecture(
-        network, new LayerStack(stack.input(), Networks.tabular(neurons, classes())), null);
+    List<LayerSpec> layers =
+        network.equals(TABULAR)
+            ? Networks.tabular(neurons, classes())
+            : Networks.shallow(neurons, classes());
+    return new Architecture(network, new LayerStack(stack.input(), layers), null);
   }
 
   /** The names of Coppice's own networks, in alphabetical order. */
