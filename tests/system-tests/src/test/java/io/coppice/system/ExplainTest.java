@@ -442,7 +442,7 @@ class ExplainTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"snip, 0.3, , 2, 0", "units, , 0.3, 8, 2"})
+  @CsvSource({"magnitude, 0.3, , 6, 0", "units, , 0.3, 8, 2"})
   void explainsPoliciesWithoutImportance(
       String policy, Double density, Double cost, int rounds, int round) throws Exception {
     TrainingRun.Builder run =

@@ -57,19 +57,19 @@ class PoliciesTest {
   }
 
   @Test
-  void snipPrunesOnceAfterTheFirstRound() throws Exception {
-    TrainingRun.Builder run = definition("snip", 4);
+  void magnitudePrunesInTheFirstThird() throws Exception {
+    TrainingRun.Builder run = definition("magnitude", 6);
     run.getPruning().setTargetDensity(DENSITY);
     RunLog log = finish(scheduled(run));
-    assertThat(log.masks()).hasSize(2);
-    assertThat(log.masks().getLast().getEffectiveRound()).isEqualTo(1);
-    assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY, DENSITY + 0.01);
+    assertThat(log.masks()).hasSize(3);
+    assertThat(log.masks().getLast().getEffectiveRound()).isEqualTo(2);
+    assertThat(log.masks().getLast().getDensity()).isBetween(DENSITY - 0.01, DENSITY + 0.01);
     auditFindsAMaskThatNobodyDecided(log);
   }
 
   private static void auditFindsAMaskThatNobodyDecided(RunLog log) throws Exception {
     MaskPublished forged =
-        MaskPublished.newBuilder(log.masks().getLast()).setVersion(2).setEffectiveRound(3).build();
+        MaskPublished.newBuilder(log.masks().getLast()).setVersion(3).setEffectiveRound(4).build();
     forged.setDigest(ContentDigest.of(forged));
     String id = log.run().id();
     try (TransactionalWriter writer = cluster.kafka().writer("forger", id)) {

@@ -92,7 +92,7 @@ class RunCommandsTest {
             """
             {seed: 1, rounds: 6, model: {network: logistic}, agents: {expected: 3, quorum: 3},
              training: {local-steps: 2, batch: 5}, evaluation: {every: 2},
-             pruning: {reconfigure-every: 2}}
+             pruning: {policy: prunefl, reconfigure-every: 2}}
             """);
     TrainingPlan sparse =
         started(
@@ -103,7 +103,7 @@ class RunCommandsTest {
             model: {network: logistic}
             agents: {expected: 2, quorum: 2}
             training: {local-steps: 1, batch: 5}
-            pruning: {policy: snip, density: 0.3}
+            pruning: {policy: none, start-density: 0.3}
             evaluation: {every: 3}
             shard-values: 1000
             """);

@@ -38,9 +38,9 @@ class RunCostsTest {
     TrainingRun.Builder run = draft("open-costs");
     run.getEncoding().setDelta(TensorEncoding.BFLOAT16);
     run.getEncoding().setAggregate(TensorEncoding.BFLOAT16);
-    run.getPruning().setPolicy("snip");
+    run.getPruning().setPolicy("magnitude");
     run.getPruning().setTargetDensity(0.3);
-    run.getPruning().setDecisions(MaskPolicy.named("snip").schedule(run.build()));
+    run.getPruning().setDecisions(MaskPolicy.named("magnitude").schedule(run.build()));
     compare(cluster, run.build());
   }
 

@@ -9,7 +9,6 @@ import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
 import io.coppice.run.policy.PruneFl;
-import io.coppice.run.policy.SnipPolicy;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.DecisionSchedule;
@@ -41,11 +40,6 @@ public abstract class RenamedPolicy implements MaskPolicy {
   @Override
   public String describe(TrainingPlan run) {
     return original.describe(run);
-  }
-
-  @Override
-  public String inPrivateRuns() {
-    return PREFIX + original.inPrivateRuns();
   }
 
   @Override
@@ -128,12 +122,6 @@ public abstract class RenamedPolicy implements MaskPolicy {
   public static final class OfPruneFl extends RenamedPolicy {
     public OfPruneFl() {
       super(new PruneFl());
-    }
-  }
-
-  public static final class OfSnipPolicy extends RenamedPolicy {
-    public OfSnipPolicy() {
-      super(new SnipPolicy());
     }
   }
 

@@ -36,7 +36,6 @@ class MaskPolicyTest {
             "probe",
             "prunefl",
             "random-sparse", // the example of docs/algorithms.md
-            "snip",
             "surgeon",
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
@@ -45,8 +44,6 @@ class MaskPolicyTest {
 
   @Test
   void schedulesMatchTheAuthors() {
-    assertThat(schedule("snip", 0.1))
-        .isEqualTo(new DecisionSchedule(0, 1, 0, DecisionUpload.NOTHING));
     assertThat(schedule("units", null))
         .isEqualTo(new DecisionSchedule(200, 50, 750, DecisionUpload.NOTHING));
     assertThat(schedule("none", null))
@@ -127,27 +124,6 @@ class MaskPolicyTest {
   }
 
   @Test
-  void snipScoresTheRoundsStartModel() {
-    // Scores |before x delta / 0.5|: 2, 4, 0, 12. trunc(0.4 x 4) = 1, so the threshold is 4, and
-    // two stay.
-    TrainingPlan run = PolicyRun.scheduled(PolicyRun.definition("snip", 0.4), PolicyRun.layout(4));
-    RoundOutcome plain =
-        PolicyRun.round(run, 0, Mask.full(run.layout()), new float[] {9, 9, 9, 9}, null);
-    RoundOutcome round =
-        new RoundOutcome(
-            run,
-            plain.cost(),
-            0,
-            plain.mask(),
-            new float[] {1, -1, 0, 2},
-            new float[] {1, 2, 9, 3},
-            plain.parameters(),
-            null);
-    PruningDecision decision = MaskPolicy.named("snip").begin(run).decide(round);
-    assertThat(decision.mask().bits(0)).isEqualTo(bits(0b1010));
-  }
-
-  @Test
   void unitsCutsWholeNeuronsUntilTheModelIsCheapEnough() {
     TrainingRun.Builder draft = PolicyRun.definition("units", null);
     draft.getPruning().setTargetCost(0.2);
@@ -209,7 +185,7 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .filteredOn(MaskPolicy::needsDensity)
         .extracting(MaskPolicy::name)
-        .containsExactly("magnitude", "probe", "random-sparse", "snip");
+        .containsExactly("magnitude", "probe", "random-sparse");
   }
 
   @Test

@@ -18,10 +18,10 @@ class PolicyChecksTest {
     "magnitude, 1",
     "magnitude, NaN",
     "magnitude,",
-    "snip, 0",
-    "snip, 1.5",
-    "snip, -0.1",
-    "snip,",
+    "probe, 0",
+    "probe, 1.5",
+    "probe, -0.1",
+    "probe,",
   })
   void rejectsDensitiesOutOfRange(String policy, Double density) {
     assertRefused(
