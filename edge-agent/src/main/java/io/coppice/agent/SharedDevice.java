@@ -176,7 +176,7 @@ public final class SharedDevice implements Device {
    * @param cancelled asked while it is measured
    * @throws InterruptedException if the thread was interrupted, or it was cancelled
    */
-  CostProfiler.Profile profile(TrainingPlan run, BooleanSupplier cancelled)
+  public CostProfiler.Profile profile(TrainingPlan run, BooleanSupplier cancelled)
       throws InterruptedException {
     Shape shape = new Shape(run);
     int steps = run.definition().getTraining().getLocalSteps();

@@ -2,7 +2,9 @@ package io.coppice.console;
 
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
+import io.coppice.console.common.WarmStartOptions;
 import io.coppice.experiments.compare.Comparison;
+import io.coppice.planner.Overrides;
 import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -13,11 +15,7 @@ import picocli.CommandLine.Option;
 @Command(name = "compare", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
 final class CompareCommand extends Subcommand {
 
-  @Option(
-      names = "--policies",
-      paramLabel = "NAME",
-      split = ",",
-      defaultValue = "none,prunefl,snip,magnitude")
+  @Option(names = "--policies", paramLabel = "NAME", split = ",")
   private List<String> policies;
 
   @Option(names = "--out", paramLabel = "DIR", defaultValue = "comparison")
@@ -28,11 +26,26 @@ final class CompareCommand extends Subcommand {
 
   @Mixin private DataOptions data;
 
+  @Option(names = "--warm-start", negatable = true)
+  private Boolean isWarm;
+
+  @Mixin private WarmStartOptions warm;
+
   @Override
   protected void execute() throws Exception {
+    Overrides given = RunOptions.overrides(spec);
+    List<String> usual =
+        given.isPrivate()
+            ? List.of("none", "probe", "magnitude")
+            : List.of("none", "prunefl", "probe", "magnitude");
     new Comparison(
             new Comparison.Options(
-                policies, RunOptions.overrides(spec), data.data(), directory, accuracies),
+                policies != null ? policies : usual,
+                given,
+                data.data(),
+                warm.warmStart(isWarm),
+                directory,
+                accuracies),
             out,
             LogFile::open)
         .run();

@@ -2,7 +2,9 @@ package io.coppice.console;
 
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
+import io.coppice.console.common.WarmStartOptions;
 import io.coppice.experiments.demo.Demo;
+import io.coppice.experiments.federation.WarmStart;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
 import java.nio.file.Path;
@@ -13,13 +15,17 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParseResult;
 
 /** {@code coppice demo}: a whole federation in one process. */
 @Command(name = "demo", mixinStandardHelpOptions = true, modelTransformer = RunOptions.class)
 final class DemoCommand extends Subcommand {
 
   @Mixin private DataOptions data;
+
+  @Option(names = "--warm-start", negatable = true)
+  private Boolean isWarm;
+
+  @Mixin private WarmStartOptions warm;
 
   @Option(names = "--dir", paramLabel = "DIR")
   private Path dir;
@@ -34,11 +40,13 @@ final class DemoCommand extends Subcommand {
   protected void execute() throws Exception {
     out.holdWarnings();
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
-    Overrides given = RunOptions.overrides(spec);
+    Overrides typed = RunOptions.overrides(spec);
+    Overrides given = hasOption("--data") ? typed : Purpose.showingPruning(typed);
     new Demo(
             given,
             purpose(given),
             data.data(),
+            warm.warmStart(isWarm),
             dir != null ? dir : Path.of("coppice-data", now),
             port,
             Optional.ofNullable(report),
@@ -48,12 +56,16 @@ final class DemoCommand extends Subcommand {
         .run();
   }
 
+  private boolean hasOption(String name) {
+    return spec.commandLine().getParseResult().hasMatchedOption(name);
+  }
+
   private Purpose purpose(Overrides given) {
-    ParseResult options = spec.commandLine().getParseResult();
-    if (options.hasMatchedOption("--data")) {
+    if (hasOption("--data")) {
       return Purpose.EXPERIMENT;
     }
-    return Stream.of("--partition", "--test-every", "--link").anyMatch(options::hasMatchedOption)
+    return Stream.of("--partition", "--test-every", "--link").anyMatch(this::hasOption)
+            || !warm.warmStart(isWarm).equals(WarmStart.DEFAULT)
         ? Purpose.BUNDLED_DEMO
         : Purpose.ofDemo(given);
   }

@@ -39,11 +39,21 @@ final class NetworkFile {
   }
 
   /**
-   * Returns the user's network as a backbone for transfer learning; empty unless it takes images.
+   * Returns the user's network as a backbone for transfer learning; empty unless it takes images. A
+   * warm start has learned too little to be one.
    */
   static Optional<Backbone> backbone(Overrides given) {
+    return graph(given).filter(network -> network.takesImages() && !network.isWarmStart());
+  }
+
+  /** Whether the user's file marks itself as a warm start. */
+  static boolean isWarmStart(Overrides given) {
+    return graph(given).filter(Backbone::isWarmStart).isPresent();
+  }
+
+  private static Optional<Backbone> graph(Overrides given) {
     try {
-      return path(given).map(given::backbone).filter(Backbone::takesImages);
+      return path(given).map(given::backbone);
     } catch (IllegalArgumentException e) {
       return Optional.empty(); // a later planning step reports the invalid file
     }
@@ -113,7 +123,18 @@ final class NetworkFile {
   /** Says whether the zeros in the user's initial weights count as pruned; empty without any. */
   static Optional<Diagnostic> aboutZeros(RunDraft draft, TrainingRun run) {
     Optional<Path> file = draft.given().get(FILE);
-    if (file.isEmpty() || run.getModel() == null || run.getPruning().getStartDensity() != null) {
+    if (file.isEmpty() || run.getModel() == null) {
+      return Optional.empty();
+    }
+    if (isWarmStart(draft.given())) {
+      return Optional.of(
+          Diagnostic.warningOrInfo(
+              draft.isPrivate(),
+              "warm-start-exposes-data",
+              "%s is a warm start, so the run starts from its mask. Every reader of the log gets this file. It can reveal the data of the site that made it, and no noise or privacy budget covers that.",
+              file.get().getFileName()));
+    }
+    if (run.getPruning().getStartDensity() != null) {
       return Optional.empty();
     }
     double density = ImportedNetwork.density(run);

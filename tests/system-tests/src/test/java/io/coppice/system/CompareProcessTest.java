@@ -1,13 +1,16 @@
 package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
+import io.coppice.schemas.WarmStartEffort;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.SmallMnist;
 import java.nio.file.Files;
@@ -40,12 +43,12 @@ class CompareProcessTest {
     assertThat(out.resolve("none.csv")).exists();
     assertThat(out.resolve("prunefl.csv")).doesNotExist();
 
-    CommandRun resumed = run(options(data, out, "none,prunefl,snip"));
+    CommandRun resumed = run(options(data, out, "none,prunefl,probe"));
     assertThat(resumed.exitCode()).as(resumed.toString()).isZero();
-    for (String policy : List.of("none", "prunefl", "snip")) {
+    for (String policy : List.of("none", "prunefl", "probe")) {
       assertThat(Files.readAllLines(out.resolve(policy + ".csv"))).hasSize(1 + ROUNDS);
     }
-    assertThat(out.resolve("comparison.csv")).content().contains("\nsnip,end,7,");
+    assertThat(out.resolve("comparison.csv")).content().contains("\nprobe,end,7,");
     assertThat(resumed.out().lines()).anyMatch(line -> line.startsWith("Until accuracy"));
 
     List<String> changed = options(data, out, "none");
@@ -62,18 +65,35 @@ class CompareProcessTest {
     Path data = SmallMnist.write(temporary.resolve("data"), 200, 50);
     Path out = temporary.resolve("warm");
     List<String> options = options(data, out, "prunefl");
+    options.addAll(List.of("--warm-decide-every", "1"));
     CommandRun compared = run(options);
     assertThat(compared.exitCode()).as(compared.toString()).isZero();
     assertThat(compared.out()).contains("Comparing prunefl, none, none-warm");
 
     try (EmbeddedCluster cluster = EmbeddedCluster.start(out, 0);
+        RunView pruned = view(cluster, "prunefl");
         RunView warm = view(cluster, "none-warm");
         RunView cold = view(cluster, "none")) {
+      WarmStartEffort start = pruned.run().warmStart().orElseThrow();
+      WarmStartEffort same = warm.run().warmStart().orElseThrow();
+      assertThat(same.getLocalRounds()).isEqualTo(start.getLocalRounds()).isLessThan(200);
+      assertThat(same.getSamples()).isEqualTo(start.getSamples());
+      assertThat(same.getEstimatedSeconds()).isGreaterThan(start.getEstimatedSeconds());
+      assertThat(pruned.warmStart().orElseThrow().mask().density()).isLessThan(1);
       assertThat(warm.mask().orElseThrow().density()).isOne();
+      assertThat(cold.warmStart()).isEmpty();
+      double seconds =
+          start.getSeconds() + pruned.rounds().stream().mapToDouble(RoundProgress::seconds).sum();
+      String[] end = Files.readAllLines(out.resolve("comparison.csv")).get(1).split(",");
+      assertThat(Double.parseDouble(end[7])).as("the time counts").isCloseTo(seconds, within(1e-6));
       assertThat(cold.round(0).orElseThrow().bytesDown())
           .as("nobody downloads initial weights")
           .isLessThan((long) Float.BYTES * cold.run().layout().size());
     }
+    assertThat(run(options).out())
+        .as("resumed")
+        .contains("none-warm")
+        .doesNotContain("Warm start:");
     everyRunHolds(out, 3);
   }
 

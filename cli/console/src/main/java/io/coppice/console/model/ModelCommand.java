@@ -6,5 +6,10 @@ import picocli.CommandLine.Command;
 @Command(
     name = "model",
     mixinStandardHelpOptions = true,
-    subcommands = {ModelCheckCommand.class, ModelExportCommand.class, ModelUseCommand.class})
+    subcommands = {
+      ModelCheckCommand.class,
+      ModelExportCommand.class,
+      ModelUseCommand.class,
+      WarmStartCommand.class
+    })
 public final class ModelCommand {}

@@ -70,7 +70,7 @@ public record StatusText(PrintWriter out) {
     RunStatus status = RunStatus.of(run, open);
     out.println("Run %s %s. %s".formatted(run.run().id(), status.doing(), status.next()).strip());
     out.println();
-    SettingsText.summary(run.run()).forEach(out::println);
+    SettingsText.summary(run.run(), Optional.empty()).forEach(out::println);
     run.protection().promise().forEach(out::println);
     if (run.run().isPrivate() && !run.run().hasDifferentialPrivacy()) {
       out.println(PrivacyGuarantee.withoutNoise(run.run()));

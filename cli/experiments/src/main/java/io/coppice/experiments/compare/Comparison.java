@@ -8,6 +8,7 @@ import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.experiments.federation.WarmStart;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Plan;
 import io.coppice.planner.Purpose;
@@ -17,10 +18,13 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.Probing;
+import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.WarmStartEffort;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,8 +44,8 @@ import java.util.stream.Collectors;
  */
 public final class Comparison {
 
-  /** The policy whose density others take over. */
-  private static final String SOURCE = "prunefl";
+  /** The policy whose density others take over, and which may have a warm start. */
+  private static final String SOURCE = PruneFl.NAME;
 
   /** FedAvg after the same training by one agent that the source run begins with. */
   private static final String WARM = "none-warm";
@@ -55,6 +59,7 @@ public final class Comparison {
    * @param policies names
    * @param given what all runs have in common
    * @param data what the agents train on
+   * @param warmStart what the user has said about that of {@code prunefl}
    * @param out directory of figures and log
    * @param accuracies to reach; empty for one that all runs have reached
    */
@@ -62,11 +67,12 @@ public final class Comparison {
       List<String> policies,
       Overrides given,
       LocalData.Options data,
+      WarmStart warmStart,
       Path out,
       List<Double> accuracies) {}
 
-  /** What other runs take over from the finished PruneFL run. */
-  private record Source(double density) {}
+  /** What other runs take over from the finished {@link #SOURCE} run. */
+  private record Source(double density, Optional<WarmStartEffort> warmStart) {}
 
   private final Options options;
   private final PrintWriter out;
@@ -74,6 +80,7 @@ public final class Comparison {
 
   private final ComparisonTable table;
   private LocalData data;
+  private boolean hasWarmStart;
   private Optional<Source> source = Optional.empty();
 
   /**
@@ -97,6 +104,9 @@ public final class Comparison {
     data =
         new LocalData(
             options.data, options.given.withPolicy(policies().getFirst()), Purpose.COMPARISON);
+    hasWarmStart =
+        options.policies.contains(SOURCE)
+            && data.warmStarts(plan(SOURCE, Optional.empty()).definition(), options.warmStart);
     // Also checks runs that will take over something from another one, which is not there yet.
     List<TrainingRun> runs =
         rivals().stream().map(rival -> plan(rival, Optional.empty()).definition()).toList();
@@ -104,12 +114,12 @@ public final class Comparison {
     options.policies.stream()
         .flatMap(policy -> plan(policy, Optional.empty()).diagnostics().stream())
         .distinct()
-        .filter(Diagnostic::isWarning)
+        .filter(note -> note.isWarning() && WarmStart.keeps(note, hasWarmStart))
         .forEach(out::println);
     data.prepare("--out", options.out, openLogFile);
     DiskSpace.warning("--out", options.out, runs).ifPresent(out::println);
     say("Comparing %s", String.join(", ", rivals()));
-    if (rivals().contains(WARM)) {
+    if (hasWarmStart) {
       say(
           "With %s, one agent trains before round 0. FedAvg runs with that warm start (%s) and without (none).",
           SOURCE, WARM);
@@ -130,7 +140,9 @@ public final class Comparison {
       federation.collectStatistics(
           data, data.share(first.definition()), "comparison", "--out", out);
       data.notes(data.plan()).stream()
-          .filter(note -> note.isWarning() && !told.contains(note))
+          .filter(
+              note ->
+                  note.isWarning() && !told.contains(note) && WarmStart.keeps(note, hasWarmStart))
           .forEach(out::println);
     }
     List<String> rivals = rivals();
@@ -158,29 +170,38 @@ public final class Comparison {
   /** The names of all runs, in the order in which they train. */
   private List<String> rivals() {
     Set<String> rivals = new LinkedHashSet<>(policies());
-    if (rivals.contains(SOURCE) && hasWarmStart()) {
+    if (hasWarmStart) {
       rivals.addAll(List.of(RunDefinition.NO_PRUNING, WARM));
     }
     return List.copyOf(rivals);
   }
 
-  private boolean hasWarmStart() {
-    return false;
+  private Optional<WarmStart> warmStart(String rival) {
+    if (rival.equals(WARM)) {
+      return source.flatMap(Source::warmStart).map(WarmStart::like);
+    }
+    return Optional.of(options.warmStart).filter(_ -> hasWarmStart && rival.equals(SOURCE));
   }
 
   private Plan plan(String rival, Optional<Source> known) {
     if (rival.equals(WARM)) {
       return RunPlanner.plan(options.given.withPolicy(RunDefinition.NO_PRUNING), data.facts());
     }
-    double density = known.map(Source::density).orElse(UNKNOWN);
-    return RunPlanner.plan(
-        options.given.withPolicy(rival),
-        needsSource(rival) ? data.facts().withRivalDensity(density) : data.facts());
+    Overrides given = options.given.withPolicy(rival);
+    if (needsSource(rival)) {
+      double density =
+          options.policies.contains(SOURCE)
+              ? known.map(Source::density).orElse(UNKNOWN)
+              : Probing.DEFAULT_DENSITY;
+      given = given.with(Settings.DENSITY, density);
+    }
+    return RunPlanner.plan(given, data.facts());
   }
 
-  /** Whether a policy takes over the density of the finished prunefl run. */
+  /** Whether a policy takes over the density of the finished prunefl run, if there is one. */
   private boolean needsSource(String policy) {
-    return MaskPolicy.named(policy).needsDensity() && !options.given.has(Settings.DENSITY);
+    return MaskPolicy.named(policy).needsDensity()
+        && !options.given.has(Settings.DENSITY, Settings.MAX_TRAFFIC);
   }
 
   private void checkOptions() {
@@ -192,11 +213,9 @@ public final class Comparison {
     for (String policy : policies) {
       UserError.reading("--policies", () -> MaskPolicy.named(policy));
     }
-    for (String policy : policies) {
-      if (needsSource(policy) && !policies.contains(SOURCE)) {
-        throw UserError.badInput(
-            "--policies: %s takes over the density of a finished run: add %s.", policy, SOURCE);
-      }
+    if (options.warmStart.isWanted().orElse(false) && !policies.contains(SOURCE)) {
+      throw UserError.badInput(
+          "--policies: only %s has a warm start; add it, or leave the --warm options out.", SOURCE);
     }
     if (options.given.sizeLimit().isSet()
         && policies.stream()
@@ -217,15 +236,16 @@ public final class Comparison {
   private void train(String policy, Federation federation) throws InterruptedException {
     EventLog log = federation.log();
     Plan plan = plan(policy, source);
-    TrainingRun run = plan.named(runId(policy));
-    TrainingPlan defined = federation.define(run, plan.weights(run), "The log holds", "--out");
+    TrainingPlan defined =
+        federation.define(
+            plan, runId(policy), warmStart(policy), data, "The log holds", "--out", out);
     try (RunView view = new RunView(log, defined).readHistory()) {
       List<AgentData> shares = data.share(defined.definition());
       if (!view.isComplete()) {
         federation.train(view, shares, data.link(), out);
       }
       if (policy.equals(SOURCE)) {
-        source = Optional.of(new Source(view.mask().orElseThrow().density()));
+        source = Optional.of(new Source(view.mask().orElseThrow().density(), defined.warmStart()));
       }
       table.add(policy, view);
       write(policy + ".csv", rounds(view));
@@ -235,7 +255,8 @@ public final class Comparison {
 
   /** The figures of all rounds, with the names of 'demo --report'. */
   private static String rounds(RunView view) {
-    List<ObjectNode> rounds = view.rounds().stream().map(round -> RunJson.of(view, round)).toList();
+    List<ObjectNode> rounds =
+        view.roundsWithWarmStart().stream().map(round -> RunJson.of(view, round)).toList();
     List<String> columns = new ArrayList<>();
     rounds.getLast().fieldNames().forEachRemaining(columns::add); // it is evaluated
     StringBuilder csv = new StringBuilder(String.join(",", columns)).append('\n');

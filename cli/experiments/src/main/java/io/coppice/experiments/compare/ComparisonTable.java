@@ -53,7 +53,7 @@ final class ComparisonTable {
     double estimated = 0;
     double seconds = 0;
     long bytes = 0;
-    for (RoundProgress round : run.rounds()) {
+    for (RoundProgress round : run.roundsWithWarmStart()) {
       scoreName = round.verdict().map(MetricsSummary::scoreName).orElse(scoreName);
       estimated += round.estimatedSeconds();
       seconds += round.seconds();

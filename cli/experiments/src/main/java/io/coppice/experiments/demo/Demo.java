@@ -14,6 +14,7 @@ import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
 import io.coppice.experiments.federation.LocalData;
+import io.coppice.experiments.federation.WarmStart;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.planner.Overrides;
@@ -52,6 +53,7 @@ import java.util.function.Consumer;
  *
  * @param given the run, as far as the user has described it
  * @param dataOptions what the agents train on
+ * @param warmStart what the user has said about one
  * @param directory keeps the log
  * @param port the broker's port on 127.0.0.1; 0 for a free one
  * @param report file for the figures as JSON
@@ -62,6 +64,7 @@ public record Demo(
     Overrides given,
     Purpose purpose,
     LocalData.Options dataOptions,
+    WarmStart warmStart,
     Path directory,
     int port,
     Optional<Path> report,
@@ -91,11 +94,14 @@ public record Demo(
     Plan plan = data.plan();
     TrainingRun run = plan.definition();
     List<AgentData> shares = data.share(run);
+    boolean isWarm = data.warmStarts(run, warmStart);
     report.ifPresent(ReportFile::checkWritable);
     Federation.checkPort(port);
     data.prepare("--dir", directory, openLogFile);
     DiskSpace.warning("--dir", directory, List.of(run)).ifPresent(out::println);
-    data.notes(plan).forEach(this::tellAboutData);
+    data.notes(plan).stream()
+        .filter(note -> WarmStart.keeps(note, isWarm))
+        .forEach(this::tellAboutData);
     if (run.getTraining().getWeights() == UpdateWeights.EQUAL
         && !given.isPrivate()
         && !Algorithm.of(run).solvesHead()) {
@@ -162,17 +168,28 @@ public record Demo(
             .or(given::runId)
             .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
     Plan plan = data.plan();
-    List<Diagnostic> told = plan.statistics().isPresent() ? data.notes(plan) : List.of();
+    List<Diagnostic> told = data.notes(plan);
     federation.collectStatistics(data, shares, id, "--dir", out);
     if (plan.statistics().isPresent()) {
       plan = data.plan();
-      data.notes(plan).stream().filter(note -> !told.contains(note)).forEach(this::tellAboutData);
       plan.explain(details);
     }
-    TrainingRun run = plan.named(id);
-    TrainingPlan defined = federation.define(run, plan.weights(run), directory + " holds", "--dir");
+    boolean isWarm = data.warmStarts(plan.definition(), warmStart);
+    data.notes(plan).stream()
+        .filter(note -> !told.contains(note) && WarmStart.keeps(note, isWarm))
+        .forEach(this::tellAboutData);
+    TrainingPlan defined =
+        federation.define(
+            plan,
+            id,
+            Optional.of(warmStart).filter(_ -> isWarm),
+            data,
+            directory + " holds",
+            "--dir",
+            out);
     say("%n%s run %s on %s.", existing.isPresent() ? "Resuming" : "Starting", defined.id(), data);
-    SettingsText.summary(defined).forEach(out::println);
+    SettingsText.summary(defined, plan.pruningHint()).forEach(out::println);
+
     if (isDetailed) {
       describePrivacy(defined, data, shares);
       details.printf(
@@ -246,6 +263,7 @@ public record Demo(
             given.withoutNoise(),
             purpose,
             dataOptions,
+            warmStart,
             directory.resolve("without-noise"),
             0,
             Optional.empty(),

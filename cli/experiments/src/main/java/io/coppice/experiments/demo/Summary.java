@@ -62,7 +62,7 @@ record Summary(
 
   static Summary of(RunView view, TrainedModel model) {
     List<RoundProgress> rounds = view.rounds();
-    List<RoundProgress> all = view.rounds();
+    List<RoundProgress> all = view.roundsWithWarmStart();
     return new Summary(
         all.stream().mapToLong(RoundProgress::bytesUp).sum(),
         all.stream().mapToLong(RoundProgress::bytesDown).sum(),

@@ -25,15 +25,18 @@ import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
+import io.coppice.planner.Plan;
 import io.coppice.planner.SettingsText;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.AgentData;
+import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -125,6 +128,54 @@ public final class Federation implements AutoCloseable {
   }
 
   /**
+   * Like {@link #define(TrainingRun, IntFunction, String, String)}, for a training run. A new run
+   * gets its warm start first. A resumed one already has the result in the log.
+   *
+   * @param warmStart empty for a run without one
+   * @param out told how the warm start goes
+   */
+  public TrainingPlan define(
+      Plan plan,
+      String id,
+      Optional<WarmStart> warmStart,
+      LocalData data,
+      String place,
+      String option,
+      PrintWriter out)
+      throws InterruptedException {
+    TrainingRun run = plan.named(id);
+    Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(id));
+    if (existing.isPresent() && existing.get().warmStart().isPresent() != warmStart.isPresent()) {
+      throw differs(place, id, warmStart.isPresent() ? "no warm start" : "a warm start", option);
+    }
+    if (warmStart.isEmpty()) {
+      return define(run, plan.weights(run), place, option);
+    }
+    if (existing.isPresent()) {
+      run.setModel(existing.get().definition().getModel());
+      TrainingPlan resumed = define(run, _ -> List.of(), place, option);
+      out.println(
+          "The run keeps the warm start in its log, whatever weights or --warm options you give now. "
+              + WarmStart.describe(
+                  resumed.warmStart().orElseThrow(),
+                  ImportedNetwork.density(resumed.definition())));
+      return resumed;
+    }
+    out.println("Warm start: one agent trains the model alone before round 0 ...");
+    out.flush();
+    WarmStart.Result result = warmStart.get().train(plan, data.ofWarmStart(run), data.link(), out);
+    out.println(
+        WarmStart.describe(result.effort(), result.mask().density())
+            + " All scores and times include it.");
+    TrainingPlan warm = TrainingPlan.of(result.begin(plan.named(id)), 0);
+    return define(
+        warm.definition(),
+        partitions -> InitialModel.toLog(warm, result.parameters(), partitions),
+        place,
+        option);
+  }
+
+  /**
    * The run that the log holds under the id of a wanted one; defined if there is none.
    *
    * @param weights its initial ones, for a number of partitions
@@ -132,7 +183,7 @@ public final class Federation implements AutoCloseable {
    * @param option that names the directory of the log
    * @throws UserError if the log's run has other settings
    */
-  public TrainingPlan define(
+  private TrainingPlan define(
       TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
       throws InterruptedException {
 
@@ -145,11 +196,14 @@ public final class Federation implements AutoCloseable {
     }
     Failures.throwIf(
         SettingsText.difference(existing.get().definition(), run),
-        setting ->
-            UserError.badInput(
-                "%s run %s with %s: give the same options as then, or another %s.",
-                place, run.getRunId(), setting, option));
+        setting -> differs(place, run.getRunId(), setting, option));
     return existing.get();
+  }
+
+  private static UserError differs(String place, String id, String difference, String option) {
+    return UserError.badInput(
+        "%s run %s with %s: give the same options as then, or another %s.",
+        place, id, difference, option);
   }
 
   /**

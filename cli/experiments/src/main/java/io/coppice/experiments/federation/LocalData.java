@@ -11,6 +11,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
+import io.coppice.data.partition.PartitionFile;
 import io.coppice.data.partition.Partitioner;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
@@ -340,6 +341,32 @@ public final class LocalData {
       checkPeople(definition, agents);
     }
     return agents;
+  }
+
+  /**
+   * Whether a run gets a warm start. By default, {@code prunefl} has one, but not on tables or few
+   * images, because a single agent would overfit its share of them.
+   *
+   * @throws UserError if the user asks for a warm start that the run cannot have
+   */
+  public boolean warmStarts(TrainingRun definition, WarmStart wish) {
+    TrainingPlan run = TrainingPlan.of(definition, 0);
+    if (wish.isWanted().orElse(false)) {
+      wish.check(run, ofWarmStart(definition));
+    }
+    return wish.isWanted()
+        .orElseGet(
+            () ->
+                !run.prunesNothing()
+                    && !TrainingDefaults.areFew(train, simulation.samples())
+                    && wish.obstacle(run, ofWarmStart(definition)).isEmpty());
+  }
+
+  /** The samples that a partition file names for the warm start, or else the largest share. */
+  Dataset ofWarmStart(TrainingRun run) {
+    return partitioner instanceof PartitionFile file && file.initialPruningIndices().length > 0
+        ? train.subset(file.initialPruningIndices())
+        : largest(split(run));
   }
 
   /** Each agent limits a record by itself, so a person at two agents would count twice. */

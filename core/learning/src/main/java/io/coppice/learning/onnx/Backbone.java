@@ -77,6 +77,11 @@ public final class Backbone {
     return file.getMetadataPropsList().stream().anyMatch(entry -> entry.getKey().equals(HEAD));
   }
 
+  /** Whether the file has the key {@link OnnxNetwork#WARM_START}. */
+  public boolean isWarmStart() {
+    return Protos.toMap(file.getMetadataPropsList()).containsKey(OnnxNetwork.WARM_START);
+  }
+
   /** Whether {@link #withHead} replaces a layer. Otherwise it adds one. */
   public boolean hasHead() {
     return head().isPresent();

@@ -151,7 +151,7 @@ class InitialPrunerTest {
             IntStream.range(0, 40).map(i -> i % 4 / 3).toArray());
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
 
-    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _, _) -> true);
+    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _, _) -> {});
 
     assertThat(result.mask().density()).isEqualTo(1);
   }
@@ -170,21 +170,9 @@ class InitialPrunerTest {
                     (round, _, _, _, _) -> {
                       rounds.add(round);
                       Thread.currentThread().interrupt();
-                      return true;
                     }))
         .isInstanceOf(CancellationException.class);
     assertThat(rounds).containsExactly(1);
-  }
-
-  @Test
-  void endsEarlyWithTheModelAsItIs() {
-    int rounds = firstDecision() + 1;
-    InitialPruner.Result expected = prune(withMaxRounds(rounds), new ArrayList<>());
-    InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
-    InitialPruner.Result result =
-        pruner.prune(data, initial, COST, SEED, (round, _, _, _, _) -> round < rounds);
-    assertThat(result.mask()).isEqualTo(expected.mask());
-    assertThat(result.parameters()).isEqualTo(expected.parameters());
   }
 
   @Test
@@ -198,7 +186,7 @@ class InitialPrunerTest {
   void rejectsTooFewSamples() {
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
     assertThatThrownBy(
-            () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (_, _, _, _, _) -> true))
+            () -> pruner.prune(Stripes.images(19, 1), initial, COST, 1, (_, _, _, _, _) -> {}))
         .hasMessageContaining("needs a batch of 20 samples, not 19");
   }
 

@@ -92,7 +92,7 @@ public final class KnownNetwork {
       tensors.get(t).setSha256(digests.get(t));
     }
     ModelDefinition expected =
-        new ModelDefinition(tensors, network.architecture().onnx(), null, false, List.of());
+        new ModelDefinition(tensors, network.architecture().onnx(), null, false, List.of(), null);
     return expected.equals(run.getModel())
         ? Optional.of(Digests.hex(ContentDigest.ofValues("Backbone", digests)))
         : Optional.empty();

@@ -222,7 +222,7 @@ public final class ResultChoice {
 
   private Optional<RoundProgress> startIfBetter(MetricsSummary best) {
     MaskSize mask = view.firstMask().orElse(null);
-    // Private runs may prune an imported model although nobody has asked for that.
+    // If pruning has clearly harmed an imported model, partners get it unpruned.
     boolean mayKeepUncut =
         run.isPrivate() && run.continuesFrom().isEmpty() && mask != null && !view.cutsToSizeLimit();
     return comparableStart()

@@ -5,7 +5,7 @@ import java.util.Optional;
 /**
  * Figures of a closed round.
  *
- * @param round from 0
+ * @param round from 0; -1 for the initial model
  * @param contributors number of admitted updates
  * @param rejected number of rejected updates
  * @param verdict the evaluation of the model after the round; empty if there is none yet
@@ -15,8 +15,7 @@ import java.util.Optional;
  *     protocols
  * @param seconds time since the previous round closed, without time in which the run was stopped or
  *     all agents were gone
- * @param estimatedSeconds estimate by the definition's cost model, under the next mask. For initial
- *     pruning it covers all steps
+ * @param estimatedSeconds estimate by the definition's cost model, under the next mask
  * @param trainSeconds mean time of local training
  */
 public record RoundProgress(

@@ -29,6 +29,7 @@ public final class RunJson {
             .put("expectedAgents", run.run().definition().getParticipation().getExpectedAgents())
             .put("algorithm", run.run().algorithm().name())
             .put("policy", run.run().definition().getPruning().getPolicy())
+            .put("unprunableShare", run.run().layout().weightsLeft(0))
             .put("network", run.run().definition().getArchitecture().getNetwork())
             .put("definedAt", Instant.ofEpochMilli(run.run().since()).toString());
     run.earlyEnd().ifPresent(end -> node.set("finishedEarly", of(end)));
@@ -50,6 +51,7 @@ public final class RunJson {
     if (run.run().validatesEachRound()) {
       node.put("validatesEachRound", true);
     }
+    run.warmStart().ifPresent(start -> node.set("warmStart", of(run, start)));
     run.run().continuesFrom().ifPresent(from -> node.put("from", from.getRun()));
     run.firstVerdict()
         .filter(MetricsSummary::isJudged)

@@ -18,6 +18,7 @@ import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.RoundTraffic;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
@@ -50,6 +51,7 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
+import io.coppice.schemas.WarmStartEffort;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -579,12 +581,19 @@ public final class RunView implements AutoCloseable {
     return validation;
   }
 
-  /** The size of a model as text, such as {@code width 32} or {@code density 0.2500}. */
+  /**
+   * The size of a model as text, such as {@code width 32} or {@code density 0.2500}. If large
+   * tensors cannot be pruned, the share of all weights follows.
+   */
   public String size(double density) {
     Integer width = run.definition().getArchitecture().getWidth();
-    return width != null && density == 1
-        ? "width " + width
-        : "density " + Figures.decimals(density, 4);
+    if (width != null && density == 1) {
+      return "width " + width;
+    }
+    double left = run.layout().weightsLeft(density);
+    return "density "
+        + Figures.decimals(density, 4)
+        + (left - density < 0.005 ? "" : " (%.0f %% of all weights)".formatted(100 * left));
   }
 
   /**
@@ -784,6 +793,38 @@ public final class RunView implements AutoCloseable {
   private Optional<MetricsSummary> verdict(Round round) {
     return Optional.ofNullable(round.evaluated)
         .map(evaluated -> new MetricsSummary(run, evaluated));
+  }
+
+  /**
+   * The run's warm start as if it were round -1, so that sums of times and bytes can count it. Its
+   * bytes are one upload of the initial weights, because their downloads count in round 0.
+   */
+  public Optional<RoundProgress> warmStart() {
+    return run.warmStart()
+        .filter(effort -> Double.isFinite(effort.getSeconds() + effort.getEstimatedSeconds()))
+        .flatMap(effort -> firstMask().map(mask -> warmStart(effort, mask)));
+  }
+
+  private RoundProgress warmStart(WarmStartEffort effort, MaskSize mask) {
+    long bytes = (long) RoundTraffic.modelBytes(run, mask.density());
+    double transfer =
+        cost.communicationSecondsPerWeight() * IntStream.of(mask.keptPerLayer()).sum();
+    return new RoundProgress(
+        -1,
+        1,
+        0,
+        firstVerdict(),
+        mask,
+        bytes,
+        0,
+        effort.getSeconds(),
+        effort.getEstimatedSeconds() + transfer,
+        effort.getSeconds());
+  }
+
+  /** Like {@link #rounds}, but begins with the {@link #warmStart} if the run has one. */
+  public List<RoundProgress> roundsWithWarmStart() {
+    return Stream.concat(warmStart().stream(), rounds().stream()).toList();
   }
 
   /** A closed round. Empty while the round is open or its next mask is missing. */

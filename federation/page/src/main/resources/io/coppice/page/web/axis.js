@@ -16,9 +16,9 @@ export function chosenAxis(usual = 'round') {
   return AXES[name] ?? AXES[usual];
 }
 
-/** The position of every round on an axis. */
-export function positions(rounds, axis) {
-  let sum = 0;
+/** The position of every round on an axis. A warm start before them counts, too. */
+export function positions(rounds, axis, warmStart) {
+  let sum = (warmStart && axis.step?.(warmStart)) ?? 0;
   return rounds.map((round) => (axis.step ? (sum += axis.step(round)) : round.round));
 }
 

@@ -48,9 +48,9 @@ function closed(run) {
 }
 
 function curve(runs, axis, name, key) {
-  const series = runs.map(({ id, run, colour }) => {
+  const series = runs.map(({ id, status, run, colour }) => {
     const rounds = closed(run);
-    const xs = positions(rounds, axis);
+    const xs = positions(rounds, axis, status.warmStart);
     const points = rounds.flatMap((round, i) => (round[key] == null ? [] : [[xs[i], round[key]]]));
     return { name: id, colour, points, hasLegend: true };
   });
@@ -66,14 +66,17 @@ const heads = (runs) =>
   html`<thead><tr><td></td>${runs.map(({ id, colour }) => html`<th><i class="key" .style=${`background: var(${colour})`}></i> <a href=${`#/run/${id}`}>${id}</a></th>`)}</tr></thead>`;
 
 function figures(runs) {
-  const sum = (run, key) => closed(run).reduce((total, round) => total + round[key], 0);
+  const sum = ({ status, run }, key) => closed(run).reduce((total, round) => total + round[key], status.warmStart?.[key] ?? 0);
   const rows = [
     [scoreName(runs), ({ status }) => scoreText(status.scoreName, status.score, 2)],
     ['density', ({ status }) => percent(status.density, 2)],
     ['rounds', ({ status }) => `${status.closedRounds} of ${status.rounds}`],
-    ['sent by agents', ({ run }) => bytes(sum(run, 'bytesUp'))],
-    ['time', ({ run }) => `${sum(run, 'seconds').toFixed(1)} s`],
-    ['time by the cost model', ({ run }) => `${sum(run, 'estimatedSeconds').toFixed(1)} s`],
+    ['sent by agents', (run) => bytes(sum(run, 'bytesUp'))],
+    ['time', (run) => `${sum(run, 'seconds').toFixed(1)} s`],
+    ...(runs.some(({ status }) => status.warmStart)
+      ? [['of which the warm start', ({ status }) => `${(status.warmStart?.seconds ?? 0).toFixed(1)} s`]]
+      : []),
+    ['time by the cost model', (run) => `${sum(run, 'estimatedSeconds').toFixed(1)} s`],
   ];
   return html`<table>${heads(runs)}
     <tbody>${rows.map(([name, of]) => html`<tr><th>${name}</th>${runs.map((run) => html`<td>${of(run)}</td>`)}</tr>`)}</tbody></table>`;

@@ -72,6 +72,9 @@ const trains = ({ network }) => network !== 'none';
 
 const prunes = ({ policy, density }) => density < 1 || policy !== 'none';
 
+/** A density refers only to the prunable weights, but embedding tables and others stay whole. */
+const weightsLeft = ({ unprunableShare }, density) => 1 - (1 - unprunableShare) * (1 - density);
+
 /** The server sends no news about a run that stands still, so the browser's clock decides. */
 export const standsStill = (status, now) => now > Date.parse(status.stallsAt);
 
@@ -115,7 +118,7 @@ function stool(status, run, moment, redraw) {
     <figure>
       <coppice-stool
         role="img"
-        aria-label=${`The model after ${roundName(moment.number)}: ${percent(moment.mask?.density)} of its weights are active.`}
+        aria-label=${`The model after ${roundName(moment.number)}: ${percent(moment.mask?.density)} of its prunable weights are active.`}
         .picture=${{
           layers: run.about.layers,
           mask: maskBits(status.run, moment.mask, redraw),
@@ -161,7 +164,7 @@ function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
   if (!prunes(status)) return score;
   return mask.density === 1
     ? html`${score} with <em>all</em> weights`
-    : html`${score} with <em>${roughly(mask.density)}</em> of the weights`;
+    : html`${score} with <em>${roughly(weightsLeft(status, mask.density))}</em> of the weights`;
 }
 
 function sentence(live, status, { hasBegun, number, pinned }) {
@@ -293,7 +296,7 @@ function savings({ title = 'What pruning saved', rows = [], note, fault }) {
 
 function curves(status, moment) {
   const axis = chosenAxis();
-  const xs = positions(moment.closed, axis);
+  const xs = positions(moment.closed, axis, status.warmStart);
   const zoom = route().settings.get('zoom')?.split('-').map(Number) ?? null;
   const cursor = moment.pinned ? xs[moment.closed.indexOf(moment.round)] : null;
   const pick = ({ detail }) => {
