@@ -21,8 +21,7 @@ training:
   learning-rate: 0.1
 
 pruning:
-  policy: prunefl         # in a private run, it starts sparse and grows
-  density: 0.2
+  density: 0.2            # the weights are untrained, so the policy probe starts sparse and grows
 
 evaluation:
   every: 5

@@ -142,9 +142,10 @@ def simulate(
         test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
             instead. It runs before the first round, after each, and twice more for the final check.
         rounds: How often the partners train and average. By default, as many as 'coppice run start' would choose.
-        density: The share of the trainable weights that pruning leaves, such as 0.3. Biases and embeddings stay whole.
+        density: The share of the trainable weights that pruning leaves, such as 0.3.
+            Biases, embeddings and layers with weight_norm stay whole.
             It needs at least six rounds. By default, nothing is pruned.
-        settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "prunefl"}.
+        settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "probe"}.
         directory: A new directory for the log, which can reveal your data. By default, one in coppice-data.
 
     Returns:

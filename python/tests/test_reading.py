@@ -12,7 +12,7 @@ from coppice.reading import OpenedRun
 
 def test_frames_of_a_bundle(bundle: Path) -> None:
     run = coppice.open(bundle)
-    assert list(run.rounds.index) == list(range(-1, 5))
+    assert list(run.rounds.index) == list(range(5))
     assert run.rounds.contributors[4] == ["agent-0", "agent-1", "agent-2"]
     assert run.rounds.closed.dt.year.between(2026, 2100).all()
     assert run.masks.density.iloc[0] == 1 and run.masks["round"].is_monotonic_increasing
@@ -28,7 +28,7 @@ def test_weights_after_any_round(bundle: Path) -> None:
         for tensor in run.definition["model"]["tensors"]}
     model.state_dict = lambda **_: tensors
     active = [sum(int(part.count_nonzero()) for part in run.load(model, after).values()) for after in (0, 2, None)]
-    assert active == list(run.masks.parameters[1:])
+    assert active == list(run.masks.parameters)
     with pytest.raises(coppice.Refused, match="has no model after round 5; the newest is after 4"):
         run.load(model, 5)
 

@@ -79,7 +79,8 @@ def laptop_figures(trial, run, traffic):
 # The training of peers/flower_app.py. With other settings, the demo forgets its own
 # pruning, so that is repeated.
 AS_IN_FLOWER = "--set training.server-optimiser=adam --set training.max-gradient-norm=0".split()
-DEMO_PRUNING = "--rounds 50 --max-density 0.25 --density 0.12 --set pruning.reconfigure-every=10".split()
+DEMO_PRUNING = """--rounds 50 --pruning prunefl --max-density 0.25 --density 0.12
+    --set pruning.reconfigure-every=10""".split()
 
 
 def our_laptop(trial):
@@ -114,7 +115,7 @@ def coalition_figures(trial, run, wire, server, partners):
     }
 
 
-def our_coalition(trial, options):
+def our_coalition(trial):
     wire = trial.enter_context(Wire())
     server = trial.start(OURS, "host", wire.address, "--port", wire.server_port, "--test-data", DIGITS)
     server.wait_for("Ctrl-C ends it")
@@ -123,7 +124,7 @@ def our_coalition(trial, options):
     partners = [join(f"{name}.invitation", "--data", trial.digits_of(name)) for name in PARTNERS]
     for partner in partners:
         partner.wait_for(r"Ready\.")
-    settings = [*options, *AS_IN_FLOWER, "--model", "lenet5", "--rounds", trial.rounds, "--seed", trial.seed]
+    settings = [*AS_IN_FLOWER, "--model", "lenet5", "--rounds", trial.rounds, "--seed", trial.seed]
     return coalition_figures(trial, trial.start(OURS, "run", "start", "--watch", *settings), wire, server, partners)
 
 
@@ -163,8 +164,7 @@ SETUPS = {
         "Flower, `start_server`": (partial(flower_laptop, direct=True), DEMO_ROUNDS),
     },
     "coalition": {
-        "Coppice": (partial(our_coalition, options=[]), PRIVATE_ROUNDS),
-        "Coppice, unpruned": (partial(our_coalition, options=["--pruning", "none"]), PRIVATE_ROUNDS),
+        "Coppice": (our_coalition, PRIVATE_ROUNDS),
         "Flower as released": (partial(flower_coalition, patched=False), 3),
         "Flower, patched": (partial(flower_coalition, patched=True), PRIVATE_ROUNDS),
     },

@@ -31,7 +31,7 @@ TARGETS, SEEDS = [0.70, 0.75, 0.80], [0, 1, 2]
 # With probes, the density starts lower and peaks higher. We estimate equal bytes for a whole run.
 DENSITY, FIXED_DENSITY = 0.006, 0.0057
 CONTESTANTS = {
-    "prunefl": [f"--model conv2 --pruning prunefl --density {DENSITY}"],
+    "probe": [f"--model conv2 --pruning probe --density {DENSITY}"],
     "fixed": [f"--model conv2 --pruning none --set pruning.start-density={FIXED_DENSITY}"],
     "small": ["--model tiny --pruning none", "--model lenet5 --pruning none"],
     "magnitude": [f"--model conv2 --pruning magnitude --density {DENSITY}"],

@@ -25,7 +25,7 @@ RUNS = {
     "magnitude": "--pruning magnitude",
     "dense": "--pruning none",
     "dense, 3 rounds": "--pruning none --rounds 3",
-    "prunefl": "--pruning prunefl",
+    "probe": "--pruning probe",
 }
 
 

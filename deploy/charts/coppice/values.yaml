@@ -65,7 +65,7 @@ trial:
     model: {network: lenet5}
     agents: {deadline: 2m}
     training: {local-steps: 20, batch: 20, learning-rate: 0.1}
-    pruning: {policy: prunefl, reconfigure-every: 10}
+    pruning: {density: 0.1}
     evaluation: {every: 5}
   agent:
     resources: {requests: {cpu: 50m}, limits: {memory: 352Mi}}

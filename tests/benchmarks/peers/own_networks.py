@@ -9,8 +9,8 @@ it trains both networks centrally. Needs Python 3.10 and PyTorch 1.13 or newer. 
 
     settings="--partition file:own/shares.json --rounds 150 --local-steps 30 --learning-rate 0.05"
     settings="$settings --pruning prunefl --max-density 0.2 --set evaluation.patience=0"
-    ./coppice demo --model own/mlp.onnx --data own/table $settings
-    ./coppice demo --model own/cnn.onnx --data own/series $settings
+    ./coppice demo --model own/mlp.onnx --data own/table $settings --no-warm-start
+    ./coppice demo --model own/cnn.onnx --data own/series $settings --no-warm-start
 """
 
 import argparse

@@ -110,8 +110,8 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --pruning snip                        | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not none.
-          --pruning snip --density 1            | pruning.policy: Policy snip needs pruning.density above 0 and below 1, not 1.0.
+          --pruning magnitude                    | pruning.policy: Policy magnitude needs pruning.density above 0 and below 1, not none.
+          --pruning magnitude --density 1       | pruning.policy: Policy magnitude needs pruning.density above 0 and below 1, not 1.0.
           --pruning magnitude --density 0.1 --rounds 5  | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.
           --pruning prunefl --max-density 0.3 --density 0.4 | pruning.policy: pruning.density is 0.4, so pruning.max-density must be at least that, not 0.3.
           """)
@@ -128,9 +128,9 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies snip,iterative      | --policies: There is no pruning policy 'iterative'; choose from magnitude, none, probe, prunefl, snip, surgeon, units.
+          --policies none,iterative      | --policies: There is no pruning policy 'iterative'; choose from magnitude, none, probe, prunefl, surgeon, units.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
-          --policies none,snip           | --policies: snip takes over the density of a finished run: add prunefl.
+          --policies none --warm-start   | --policies: only prunefl has a warm start; add it, or leave the --warm options out.
           --policies prunefl,magnitude --rounds 5 | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.
           --policies none,prunefl --max-size 20kB | --policies: none of them cuts to a size limit; add units, or leave the size limit out.
           --accuracies 0.9,1.5           | --accuracies has 1.5; they must be above 0 and at most 1.

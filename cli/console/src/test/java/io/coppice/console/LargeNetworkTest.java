@@ -15,10 +15,11 @@ class LargeNetworkTest {
 
   @Test
   void anUnprunedRunLearnsWhatADensityWouldSave() {
-    assertThat(start("--rounds 30 --pruning none"))
-        .containsPattern("--density 0.3 would save about 5\\d %")
-        .contains("transformers tolerate less", "own loop (train=) sets its own steps");
-    assertThat(start("--rounds 5 --pruning none")).doesNotContain("--density");
+    assertThat(start("--rounds 30"))
+        .containsPattern("--density 0.3, a partner would save about 5\\d %")
+        .contains("transformers tolerate little", "own loop (train=) sets its own steps");
+    assertThat(start("--rounds 5")).contains("--density 0.3 and 6 rounds");
+    assertThat(start("--pruning none")).doesNotContain("--density");
   }
 
   @Test

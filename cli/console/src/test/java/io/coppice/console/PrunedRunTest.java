@@ -52,6 +52,7 @@ class PrunedRunTest {
         CommandRun.output(
             "demo",
             "--privacy",
+            "--pruning=units",
             "--set",
             "algorithm=fedavg",
             "--agents",
@@ -70,7 +71,7 @@ class PrunedRunTest {
     JsonNode savings = JSON.readTree(new File(onnx + ".card.json")).get("pruning");
     assertThat(Files.size(onnx))
         .isEqualTo(savings.at("/rows/3/pruned").asLong())
-        .isLessThan(savings.at("/rows/3/unpruned").asLong() * 2 / 3); // the graph stays
+        .isLessThan(savings.at("/rows/3/unpruned").asLong() * 3 / 4); // the graph stays
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
         PageServer page = PageServer.local(EventLog.of(cluster.config()))) {
       EventLog log = EventLog.of(cluster.config());

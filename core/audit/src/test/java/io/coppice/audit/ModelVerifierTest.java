@@ -108,11 +108,11 @@ class ModelVerifierTest {
 
   @Test
   void refusesTheFileOfAnotherRunEvenUnderThisName() throws Exception {
-    replay("snip");
+    replay("dpsgd");
     write(packed);
     TrainedModel other = packed;
     replay("fedavg-open");
-    assertFails(Status.DIFFERENT, "it names run 'snip'");
+    assertFails(Status.DIFFERENT, "it names run 'dpsgd'");
 
     packed = other;
     writeWith(OnnxFile.RUN, run.id());

@@ -385,12 +385,14 @@ public final class Continuation {
   /**
    * Returns the pruning policy for retraining. The default is no pruning, so that the mask stays
    * fixed and the model neither shrinks in every run nor grows back. Structured pruning ({@code
-   * units}) continues only if the user chose its target size.
+   * units}) continues only once the user has asked for it in a retraining.
    */
   private static String policy(RunDraft draft, TrainingRun earlier) {
 
     boolean cuts =
-        isCut(earlier) && !SizeLimit.of(earlier).isSet() && !PruningDefaults.areIn(earlier);
+        isCut(earlier)
+            && !SizeLimit.of(earlier).isSet()
+            && TrainingPlan.of(earlier, 0).continuesFrom().isPresent();
     return draft
         .given()
         .get(POLICY)

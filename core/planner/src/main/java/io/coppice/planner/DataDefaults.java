@@ -124,6 +124,13 @@ public final class DataDefaults {
    * that lacks one of the data's classes, the data's classes replace the stored ones.
    */
   private static DataSpec withClasses(DataSpec own, DataSpec proposed, RunDraft draft) {
+    List<String> lacking =
+        proposed.classes().stream().filter(name -> !own.classes().contains(name)).toList();
+    if (!lacking.isEmpty() && NetworkFile.isWarmStart(draft.given())) {
+      throw UserError.badInput(
+          "--data has classes that the warm start lacks: %s. Make it again, and name all classes with --set \"data.classes=[a, b, ...]\".",
+          DataSpec.listed(lacking));
+    }
     return NetworkFile.backbone(draft.given()).isEmpty()
             || own.target().isPresent()
             || own.classes().containsAll(proposed.classes())
@@ -156,7 +163,7 @@ public final class DataDefaults {
   static boolean hasOtherNetwork(RunDraft draft) {
     return !NoiseDefaults.suit(draft)
         && (draft.given().has(FILE)
-            || !List.of(Architecture.TABULAR, NoiseDefaults.SHALLOW)
+            || !List.of(Architecture.TABULAR, Architecture.SHALLOW)
                 .contains(draft.given().get(NETWORK).orElse(Architecture.TABULAR)));
   }
 

@@ -12,7 +12,6 @@ import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.Algorithm;
-import io.coppice.run.Choice;
 import io.coppice.run.LogData;
 import io.coppice.run.Problem;
 import io.coppice.run.Setting;
@@ -93,8 +92,14 @@ record DefinitionBuilder(RunDraft draft) {
       return "A pretrained network is cut to --max-size and --max-macs; leave %s out."
           .formatted(setting);
     }
-    boolean needsOpenRun = draft.isPrivate() && !MaskPolicy.named(Probing.NAME).uses(setting);
-    String other = setting.equals(Settings.START_DENSITY) ? Probing.NAME : PruneFl.NAME;
+    if (setting.equals(Settings.DENSITY)
+        && draft.cutsUnits()
+        && draft.given().sizeLimit().isSet()) {
+      return "The network loses whole neurons and channels to fit the size limit; leave %s out."
+          .formatted(setting);
+    }
+    String other = MaskPolicy.named(Probing.NAME).uses(setting) ? Probing.NAME : PruneFl.NAME;
+    boolean needsOpenRun = draft.isPrivate() && other.equals(PruneFl.NAME);
     return "pruning.policy %s does not use %s; leave it out%s."
         .formatted(policy, setting, needsOpenRun ? "" : ", or use --pruning " + other);
   }
@@ -122,13 +127,8 @@ record DefinitionBuilder(RunDraft draft) {
     boolean wantsRamps =
         draft.given().has(COLUMNS) && (draft.is(NETWORK, "tabular") || draft.validatesEachRound());
     run.setData(LogData.write(wantsRamps ? draft.data().bounded() : draft.data()));
-    run.getPruning()
-        .setPolicy(
-            draft
-                .get(POLICY)
-                .or(() -> draft.ofAlgorithm(POLICY).map(Choice::value))
-                // set early, because the default number of rounds may depend on the policy
-                .orElse(null));
+    // The policy is set early, because the default number of rounds may depend on it.
+    run.getPruning().setPolicy(draft.get(POLICY).orElse(null));
     settings.stream()
         .filter(setting -> !setting.isIn("data"))
         .forEach(setting -> fill(setting, run));
@@ -195,7 +195,7 @@ record DefinitionBuilder(RunDraft draft) {
   /** Lets the pruning policy validate its settings and schedule the rounds in which it prunes. */
   private void schedule(TrainingRun run, MaskPolicy policy) {
     try {
-      draft.facts().rivalDensity().ifPresent(run.getPruning()::setTargetDensity);
+
       policy.check(run);
       checkArgument(
           run.getRounds() >= policy.minRounds(),

@@ -1,62 +1,46 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.DENSITY;
-import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.MAX_TRAFFIC;
 import static io.coppice.run.settings.Settings.POLICY;
-import static io.coppice.run.settings.Settings.RECONFIGURE_EVERY;
-import static io.coppice.run.settings.Settings.SHARE;
 import static io.coppice.run.settings.Settings.START_DENSITY;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.Figures;
 import io.coppice.common.model.ParameterLayout;
-import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Notation;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.SparseStart;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
 import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
-import java.util.List;
-import java.util.Optional;
 
 /**
  * Plans runs that prune single weights down to a size, which the user gives as a density or as a
- * traffic limit. Untrained weights start sparse; all others are pruned while they train.
+ * traffic limit. It chooses the densities, and prunes the weights of a file for a sparse start.
  */
 final class DensityDefaults {
 
   private DensityDefaults() {}
-
-  /** Gives a private run the variant of the user's policy that suits it. */
-  static void resolvePolicy(RunDraft draft) {
-    draft
-        .policy()
-        .filter(policy -> draft.isPrivate() && !policy.inPrivateRuns().equals(policy.name()))
-        .ifPresent(policy -> draft.reinterpret(POLICY, policy.inPrivateRuns()));
-  }
 
   static void choose(RunDraft draft) {
     if (!draft.given().trainsNetwork() || draft.solves()) {
       return;
     }
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    if (run.getModel() != null
+        && draft.policy().filter(MaskPolicy::needsDensity).isPresent()
+        && draft.get(DENSITY).isPresent()
+        && ImportedNetwork.layout(run.getModel()).prunable().isEmpty()) {
+      throw UserError.badInput(
+          "The network has no weights that can be pruned, because embedding tables and layers with weight_norm stay whole; leave the density out.");
+    }
     boolean hasLimit = draft.isPrivate() && draft.get(MAX_TRAFFIC).isPresent();
     boolean hasDensity = draft.get(DENSITY).isPresent();
-    boolean choosesPolicy =
-        !draft.given().has(POLICY, MAX_DENSITY)
-            && !SizeLimit.of(run).isSet()
-            && (hasLimit || (hasDensity && (draft.isPrivate() || !ImportedNetwork.hasLayers(run))));
-    if (choosesPolicy) {
-      choosePolicy(draft, run);
-    }
+
     if (hasLimit && !hasDensity && draft.policy().filter(MaskPolicy::needsDensity).isPresent()) {
       TrafficLimit.fit(
           draft,
@@ -67,15 +51,15 @@ final class DensityDefaults {
           draft,
           run,
           draft.get(DENSITY).orElseGet(() -> defaultDensity(draft, run)),
-          "the default of prunefl");
+          "the default of probe");
     }
-    if (choosesPolicy
-        && draft.isPrivate()
+    if (!draft.given().has(POLICY)
         && !draft.continues()
-        && draft.is(POLICY, Magnitude.NAME)) {
+        && draft.is(POLICY, Magnitude.NAME)
+        && present(draft, run) == 1) {
       draft.tell(
           Diagnostic.info(
-              "The run starts with all weights, because %s, and a sparse start harms trained ones. On untrained weights, --pruning prunefl saves more traffic.",
+              "The run starts with all weights, because %s, and a sparse start harms trained ones. On untrained weights, --pruning probe saves more traffic.",
               InitialWeights.of(draft, run) == InitialWeights.TRAINED
                   ? "the file has trained or frozen weights"
                   : "the file does not show whether they are trained"));
@@ -87,17 +71,7 @@ final class DensityDefaults {
     if (run.getModel() != null
         && !draft.continues()
         && (startsSparse(draft) || draft.given().has(START_DENSITY))) {
-      pruneFile(draft, InitialWeights.of(draft, run));
-    }
-  }
-
-  private static void choosePolicy(RunDraft draft, TrainingRun run) {
-    draft.forget(SHARE);
-    draft.forget(RECONFIGURE_EVERY);
-    if (draft.isPrivate() && InitialWeights.of(draft, run) == InitialWeights.UNTRAINED) {
-      draft.choose(POLICY, Probing.NAME, "the weights are untrained, so the run can start sparse");
-    } else {
-      draft.choose(POLICY, Magnitude.NAME, "it reaches a given density without extra uploads");
+      pruneFile(draft, InitialWeights.of(draft, run), present(draft, run));
     }
   }
 
@@ -110,8 +84,7 @@ final class DensityDefaults {
 
   private static double defaultDensity(RunDraft draft, TrainingRun run) {
     double present = present(draft, run);
-    double density =
-        draft.facts().rivalDensity().orElse(present < 1 ? present : Probing.DEFAULT_DENSITY);
+    double density = present < 1 ? present : Probing.DEFAULT_DENSITY;
     draft.tell(
         Diagnostic.info(
             "The run takes density %s. To choose another size, give --density or --max-traffic.",
@@ -154,7 +127,7 @@ final class DensityDefaults {
   }
 
   /** Readers prune weights from the seed themselves, but those of a file must travel sparse. */
-  private static void pruneFile(RunDraft draft, InitialWeights weights) {
+  private static void pruneFile(RunDraft draft, InitialWeights weights, double present) {
     TrainingRun run = new DefinitionBuilder(draft).build();
     ParameterLayout layout = ImportedNetwork.layout(run.getModel());
     float[] dense = draft.parameters().orElseThrow();
@@ -163,12 +136,12 @@ final class DensityDefaults {
         weights == InitialWeights.TRAINED
             ? SparseStart.pruned(layout, dense, density)
             : SparseStart.rescaled(layout, dense, density));
-    if (weights == InitialWeights.TRAINED) {
+    if (weights == InitialWeights.TRAINED && density < present) {
       draft.tell(
           Diagnostic.warning(
               "sparse-start-of-trained-weights",
               "The file has trained or frozen weights, and pruning before the training can cost them much accuracy. Freezing layers usually saves more traffic (docs/pytorch.md)."));
-    } else {
+    } else if (weights != InitialWeights.TRAINED) {
       draft.tell(
           Diagnostic.info(
               "%s. If they are trained, use --pruning magnitude.",
@@ -176,49 +149,5 @@ final class DensityDefaults {
                   ? "The file's weights look untrained, so they are pruned before the first round"
                   : "The file's weights are pruned and rescaled as if they were untrained"));
     }
-  }
-
-  /** Says that frozen tensors stay whole; empty if the run has none, or prunes nothing. */
-  static Optional<Diagnostic> aboutFrozenTensors(TrainingRun definition) {
-    TrainingPlan run = TrainingPlan.of(definition, 0);
-    // Non-persistent buffers, whose names end with their shape, are no weights.
-    boolean hasFrozen =
-        definition.getModel() != null
-            && definition.getModel().getFrozen().stream()
-                .anyMatch(tensor -> !tensor.getName().endsWith("]"));
-    if (!hasFrozen || (run.prunesNothing() && !run.startsSparse())) {
-      return Optional.empty();
-    }
-    String scope =
-        "Frozen tensors are neither sent nor pruned, so the density refers only to %s."
-            .formatted(Figures.count(run.layout().prunableSize(), "trainable weight"));
-    boolean hasAdapters =
-        run.layout().tensors().stream()
-            .anyMatch(tensor -> tensor.layer().matches("(?i).*(lora|adapter|ia3).*"));
-    return Optional.of(
-        hasAdapters
-            ? Diagnostic.warning(
-                "pruned-adapters",
-                "%s Pruning adapters can cost much accuracy, and the merged model has no zeros. To send less, lower their rank instead.",
-                scope)
-            : Diagnostic.info(scope));
-  }
-
-  /** Says which embedding tables a run leaves whole; empty if it has none, or prunes nothing. */
-  static Optional<Diagnostic> aboutEmbeddings(TrainingRun definition) {
-    TrainingPlan run = TrainingPlan.of(definition, 0);
-    List<ParameterTensor> tables =
-        run.layout().tensors().stream()
-            .filter(tensor -> RunDefinition.isEmbedding(definition, tensor))
-            .toList();
-    if (tables.isEmpty() || (run.prunesNothing() && !run.startsSparse())) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        Diagnostic.info(
-            "Embedding tables are never pruned, so the density refers to the other weights. %s travel in each round, unless you freeze them: %s.",
-            Figures.count(
-                tables.stream().mapToLong(ParameterTensor::size).sum(), "embedding weight"),
-            Figures.list(tables.stream().map(ParameterTensor::layer).toList(), 3)));
   }
 }

@@ -26,8 +26,6 @@ import java.util.Optional;
  * @param histograms the column histograms of all agents' data; empty until the {@linkplain
  *     Plan#statistics statistics run} has finished
  * @param simulation how the data are partitioned, if one process simulates all agents
- * @param rivalDensity the fraction of weights that PruneFL kept, which {@code coppice compare}
- *     gives to other pruning policies as their target
  */
 public record Facts(
     Request request,
@@ -35,8 +33,7 @@ public record Facts(
     Optional<Members> members,
     Optional<Previous> previous,
     Optional<TableHistograms.Result> histograms,
-    Optional<Simulation> simulation,
-    Optional<Double> rivalDensity) {
+    Optional<Simulation> simulation) {
 
   /**
    * The command for which a run is planned.
@@ -136,7 +133,6 @@ public record Facts(
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
-        Optional.empty(),
         Optional.empty());
   }
 
@@ -145,31 +141,22 @@ public record Facts(
   }
 
   public Facts with(Data known) {
-    return new Facts(
-        request, Optional.of(known), members, previous, histograms, simulation, rivalDensity);
+    return new Facts(request, Optional.of(known), members, previous, histograms, simulation);
   }
 
   public Facts with(Members known) {
-    return new Facts(
-        request, data, Optional.of(known), previous, histograms, simulation, rivalDensity);
+    return new Facts(request, data, Optional.of(known), previous, histograms, simulation);
   }
 
   public Facts with(Previous known) {
-    return new Facts(
-        request, data, members, Optional.of(known), histograms, simulation, rivalDensity);
+    return new Facts(request, data, members, Optional.of(known), histograms, simulation);
   }
 
   public Facts with(TableHistograms.Result known) {
-    return new Facts(
-        request, data, members, previous, Optional.of(known), simulation, rivalDensity);
+    return new Facts(request, data, members, previous, Optional.of(known), simulation);
   }
 
   public Facts with(Simulation known) {
-    return new Facts(
-        request, data, members, previous, histograms, Optional.of(known), rivalDensity);
-  }
-
-  public Facts withRivalDensity(double known) {
-    return new Facts(request, data, members, previous, histograms, simulation, Optional.of(known));
+    return new Facts(request, data, members, previous, histograms, Optional.of(known));
   }
 }

@@ -45,7 +45,7 @@ final class FineTuning {
     boolean keepsTask =
         draft.facts().previous().stream()
             .anyMatch(previous -> CLASSES.is(previous.source().definition(), classes));
-    if (suits(run) && (keepsTask || isExported(run))) {
+    if (suits(run) && (keepsTask || isExported(run)) && !NetworkFile.isWarmStart(draft.given())) {
       draft.choose(RATE);
     }
   }
@@ -72,12 +72,5 @@ final class FineTuning {
   /** Whether a run uses the {@link #RATE} for fine-tuning. */
   static boolean isIn(TrainingRun run) {
     return suits(run) && RATE.isIn(run);
-  }
-
-  /** Restores the usual rate, once a later step has decided to prune the model. */
-  static void undo(RunDraft draft) {
-    if (draft.chosen(LEARNING_RATE).filter(RATE.value()::equals).isPresent()) {
-      draft.forget(LEARNING_RATE);
-    }
   }
 }

@@ -1,5 +1,6 @@
 package io.coppice.planner;
 
+import static io.coppice.engine.nn.Architecture.SHALLOW;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CALIBRATION_ROUNDS;
 import static io.coppice.run.settings.Settings.EPSILON;
@@ -38,8 +39,6 @@ import java.util.Set;
  * covers both together.
  */
 public final class NoiseDefaults {
-
-  static final String SHALLOW = "shallow";
 
   /** The networks that these defaults suit. Wider ones need the smaller steps of plain DP-SGD. */
   private static final Set<String> SMALL = Set.of("logistic", SHALLOW, Architecture.TABULAR);

@@ -196,8 +196,7 @@ public final class Overrides {
    * use.
    */
   public Overrides withPolicy(String name) {
-    MaskPolicy policy =
-        MaskPolicy.named(isPrivate() ? MaskPolicy.named(name).inPrivateRuns() : name);
+    MaskPolicy policy = MaskPolicy.named(name);
     Set<Setting<?>> unused =
         new HashSet<>(List.of(IMPORTANCE_ENCODING, Settings.MAX_SIZE, Settings.MAX_MACS));
     get(Settings.COST)
@@ -272,6 +271,13 @@ public final class Overrides {
     return new SizeLimit(
         get(Settings.MAX_SIZE).orElse(SizeLimit.UNLIMITED),
         get(Settings.MAX_MACS).orElse(SizeLimit.UNLIMITED));
+  }
+
+  /** Whether the user gave a size: a density, a traffic limit or a size limit. */
+  public boolean hasSize() {
+    return get(Settings.DENSITY).isPresent()
+        || get(Settings.MAX_TRAFFIC).isPresent()
+        || sizeLimit().isSet();
   }
 
   /** Whether the user asks for secure aggregation. */

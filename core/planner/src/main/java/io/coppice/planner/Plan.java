@@ -26,6 +26,7 @@ import java.util.function.Supplier;
  *     {@code definition} is provisional: plan again with the histograms in the {@link Facts}
  * @param reasons an explanation for each setting that has a value
  * @param diagnostics notes and warnings for the user
+ * @param pruningHint says what a size would save, if the user has given none
  * @param parameters reads the initial weights of an imported network, as one flat array
  */
 public record Plan(
@@ -33,6 +34,7 @@ public record Plan(
     Optional<TrainingRun> statistics,
     List<Reason> reasons,
     List<Diagnostic> diagnostics,
+    Optional<String> pruningHint,
     Supplier<Optional<float[]>> parameters) {
 
   /** Where a value comes from, in the order of precedence. */

@@ -5,7 +5,6 @@ import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
-import static io.coppice.run.settings.Settings.POLICY;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
@@ -18,7 +17,6 @@ import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.solve.CuttableChannels;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.CachedFile;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.settings.ModelFile;
@@ -41,12 +39,6 @@ final class Pretrained {
   static void choose(RunDraft draft) {
     if (hasNewHead(draft) || isSolved(draft)) {
       draft.choose(ALGORITHM, Solve.NAME, "the network is pretrained");
-    }
-    if (draft.solves() && staysWhole(draft)) {
-      draft.choose(
-          POLICY,
-          RunDefinition.NO_PRUNING,
-          "the network has no channels to spare, so it stays whole");
     }
     // Keep the model in the draft, so that later planning steps need not read a large file again.
     draft.startFrom(

@@ -12,6 +12,7 @@ import static io.coppice.run.settings.Settings.SERVER_OPTIMISER;
 
 import io.coppice.engine.Network;
 import io.coppice.run.Algorithm;
+import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
@@ -35,6 +36,9 @@ public enum Purpose {
 
   /** One of several runs that differ only in their pruning policy. */
   COMPARISON,
+  /** A run that is planned only for the settings with which one site makes a warm start. */
+  WARM_START,
+
   /**
    * A run that is planned only to check data against it. Pretrained weights are zeros, to avoid a
    * download.
@@ -42,15 +46,29 @@ public enum Purpose {
   CHECK;
 
   /**
+   * Adds {@code --pruning prunefl} to an open demo on the bundled digits, because it is meant to
+   * show pruning. A policy, a size or trained weights of the user's keep their usual meaning.
+   */
+  public static Overrides showingPruning(Overrides given) {
+    boolean isOwn =
+        given.has(Settings.POLICY, Settings.FILE)
+            || given.hasSize()
+            || Pretrained.isMobileNet(given, given.get(Settings.NETWORK));
+    return isOwn || given.isPrivate() ? given : given.with(Settings.POLICY, PruneFl.NAME);
+  }
+
+  /**
    * The purpose of a demo on the bundled data. Changing only the seed keeps it {@link #FIRST_DEMO}.
    */
   public static Purpose ofDemo(Overrides given) {
-    TrainingRun first = RunPlanner.plan(new Overrides(), Facts.of(FIRST_DEMO)).definition();
+    TrainingRun first =
+        RunPlanner.plan(new Overrides().with(Settings.POLICY, PruneFl.NAME), Facts.of(FIRST_DEMO))
+            .definition();
     first.setAlgorithm(Algorithm.of(first).name());
     boolean isChanged =
         Settings.ALL.stream()
             .anyMatch(setting -> !setting.equals(Settings.SEED) && given.differs(setting, first));
-    return isChanged ? BUNDLED_DEMO : FIRST_DEMO;
+    return isChanged || !given.has(Settings.POLICY) ? BUNDLED_DEMO : FIRST_DEMO;
   }
 
   boolean hasBundledData() {

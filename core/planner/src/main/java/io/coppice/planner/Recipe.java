@@ -15,7 +15,6 @@ import io.coppice.data.Feature;
 import io.coppice.data.Notation;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.engine.nn.Architecture;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
@@ -157,14 +156,7 @@ public final class Recipe {
         .filter(
             name -> run.dataKind() == DataKind.TABLE || !name.equals(TrainingPlan.TABLE_ALGORITHM))
         .forEach(name -> choices.add(new Choice<>(ALGORITHM, name, "")));
-    boolean isDenseTable = run.validatesEachRound() && run.prunesNothing();
-    if (run.continuesFrom().isPresent() || isDenseTable || run.algorithm().solvesHead()) {
-      choices.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
-    } else if (run.algorithm().trainsNetwork()) {
-      List<Choice<?>> pruning = PruningDefaults.of(definition);
-      // The settings of the default policy say nothing about those of another one.
-      choices.addAll(pruning.getFirst().isIn(definition) ? pruning : pruning.subList(0, 1));
-    }
+    choices.addAll(PolicyChoice.usual(run));
     if (FineTuning.isIn(definition)) {
       choices.add(FineTuning.RATE);
     }

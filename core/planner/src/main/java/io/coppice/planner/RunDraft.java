@@ -105,11 +105,6 @@ final class RunDraft {
     choose(setting, value, reason);
   }
 
-  /** Replaces the user's value by what it means in this run. It still counts as the user's. */
-  <T> void reinterpret(Setting<T> setting, T value) {
-    given = given.with(setting, value);
-  }
-
   /** Returns a setting to its general default, even if the user has given a value. */
   void reset(Setting<?> setting) {
     given = given.only(other -> !other.equals(setting));

@@ -25,7 +25,6 @@ public final class RunPlanner {
       List.of(
           NoiseChoice::choose,
           RunPlanner::choosePrivacy,
-          DensityDefaults::resolvePolicy,
           Purpose::choose,
           Continuation::inherit,
           Simulation::chooseAgents,
@@ -39,9 +38,9 @@ public final class RunPlanner {
           TrainingDefaults::chooseLongRounds,
           NetworkFile::checkInitialisation,
           SizeLimitDefaults::choose,
-          FineTuning::choose,
-          PruningDefaults::choose,
+          PolicyChoice::choose,
           DensityDefaults::choose,
+          FineTuning::choose,
           Simulation::chooseCost,
           NoiseDefaults::chooseMeasuring,
           TrainingDefaults::choosePatience,
@@ -63,20 +62,20 @@ public final class RunPlanner {
     SizeLimitDefaults.check(draft, run);
     TrafficLimit.check(draft, run);
     CoalitionDefaults.explainQuorum(draft, TrainingPlan.of(run, 0));
-    DensityDefaults.aboutEmbeddings(run).ifPresent(draft::tell);
-    DensityDefaults.aboutFrozenTensors(run).ifPresent(draft::tell);
+    PruningWarnings.aboutWholeTensors(run).ifPresent(draft::tell);
+    PruningWarnings.aboutFrozenTensors(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
-    PruningDefaults.unusedSettings(draft, run).forEach(draft::tell);
-    PruningDefaults.sparserAlready(draft, run).ifPresent(draft::tell);
+    PruningWarnings.unusedSettings(draft, run).forEach(draft::tell);
+    PruningWarnings.sparserAlready(draft, run).ifPresent(draft::tell);
     // Warn of too few rounds only once their number is final. It can depend on the row count from
     // histograms that are still to be collected.
     if (draft.statistics().isEmpty()
         || facts.histograms().isPresent()
         || given.has(Settings.ROUNDS)
         || draft.hasDifferentialPrivacy()) {
-      PruningDefaults.tooShort(TrainingPlan.of(run, 0)).ifPresent(draft::tell);
+      PruningWarnings.tooShort(TrainingPlan.of(run, 0)).ifPresent(draft::tell);
     }
 
     return new Plan(
@@ -86,6 +85,7 @@ public final class RunPlanner {
             : draft.statistics().map(first -> new DefinitionBuilder(first).build()),
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
+        PolicyChoice.hint(draft, run),
         draft::parameters);
   }
 

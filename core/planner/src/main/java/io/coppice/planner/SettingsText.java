@@ -48,8 +48,12 @@ public final class SettingsText {
     return file.toString();
   }
 
-  /** What a run trains and how it prunes, in two sentences; none for a run without a network. */
-  public static List<String> summary(TrainingPlan run) {
+  /**
+   * What a run trains and how it prunes, in two lines; none for a run without a network.
+   *
+   * @param pruningHint from the run's {@link Plan}; it replaces the second line
+   */
+  public static List<String> summary(TrainingPlan run, Optional<String> pruningHint) {
     if (!run.algorithm().trainsNetwork()) {
       return List.of();
     }
@@ -77,8 +81,8 @@ public final class SettingsText {
                 own.getEvaluation().getPatience() > 0 ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),
-        MaskPolicy.find(own)
-            .map(policy -> policy.describe(run))
+        pruningHint
+            .or(() -> MaskPolicy.find(own).map(policy -> policy.describe(run)))
             .orElse("The pruning policy is " + own.getPruning().getPolicy() + "."));
   }
 

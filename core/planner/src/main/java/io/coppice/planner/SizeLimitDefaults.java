@@ -20,7 +20,6 @@ import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Smallest;
-import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
@@ -30,8 +29,8 @@ import java.util.stream.Collectors;
 
 /**
  * Makes the model fit a {@link SizeLimit}, the limits on its file size and multiplications. A new
- * tabular model gets narrower hidden layers. Any other network that is too large gets structured
- * pruning of whole neurons or channels.
+ * model for a table gets narrower hidden layers. Any other network that is too large must lose
+ * whole neurons or channels.
  */
 final class SizeLimitDefaults {
 
@@ -45,26 +44,31 @@ final class SizeLimitDefaults {
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
       Architecture network = TrainingPlan.architecture(run);
-      if (run.getMaxSize() != null && !fitsByWidth(draft)) {
+      if (run.getMaxSize() != null && !fitsByWidth(draft, run)) {
         long room = Math.max(0, run.getMaxSize() - overhead(run, network));
         run.getPruning().setMaxParameterBytes(room);
         draft.choose(MAX_PARAMETER_BYTES, room, "the rest of the file is not weights");
       }
-      if (fitsByWidth(draft)) {
+      if (fitsByWidth(draft, run)) {
         chooseWidth(draft, run, network);
-      } else if (draft.solves()) {
-        boolean fits = SizeLimit.ofNetwork(run).holds(start(draft, network));
-        boolean cuts = !fits && !new CuttableChannels(network.stack()).readers().isEmpty();
-        draft.choose(
-            POLICY,
-            cuts ? Surgeon.NAME : RunDefinition.NO_PRUNING,
-            fits ? "the network fits the size limit" : "the network exceeds the size limit");
-      } else {
-        PruningDefaults.take(draft, PruningDefaults.withinSizeLimit(run, start(draft, network)));
       }
     } catch (IllegalArgumentException _) {
       // The network's layers are unknown, or do not fit the data. Validation reports that later.
     }
+  }
+
+  /**
+   * Whether the network exceeds a size limit, and pruning whole neurons or channels is the remedy.
+   *
+   * @param run a definition that is filled in up to the policy
+   */
+  static boolean needsCut(RunDraft draft, TrainingRun run) {
+    if (!SizeLimit.of(run).isSet() || fitsByWidth(draft, run)) {
+      return false;
+    }
+    Architecture network = TrainingPlan.architecture(run);
+    return !SizeLimit.ofNetwork(run).holds(start(draft, network))
+        && !(draft.solves() && new CuttableChannels(network.stack()).readers().isEmpty());
   }
 
   /** The bytes of a model's file that are not weights, so that pruning cannot save them. */
@@ -72,12 +76,16 @@ final class SizeLimitDefaults {
     return Footprint.of(run, network).bytes() - NetworkSize.of(network.stack()).bytes();
   }
 
-  private static boolean fitsByWidth(RunDraft draft) {
-    return draft.validatesEachRound() && !draft.continues() && !draft.cutsUnits();
+  private static boolean fitsByWidth(RunDraft draft, TrainingRun run) {
+    return run.getModel() == null && Settings.hasWidth(run) && !draft.cutsUnits();
   }
 
   private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
-    int width = draft.chosen(WIDTH).orElse(Architecture.TABULAR_WIDTH);
+    int width =
+        draft
+            .chosen(WIDTH)
+            .orElse(
+                Settings.isTabular(run) ? Architecture.TABULAR_WIDTH : Architecture.SHALLOW_WIDTH);
     int narrowest = Math.max(Settings.MIN_WIDTH, UnitPruning.minFeatures(network.classes()));
     while (width > narrowest
         && !SizeLimit.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
@@ -142,7 +150,7 @@ final class SizeLimitDefaults {
           sizeLimit.options(),
           sizeLimit.raisedTo(needed).options(),
           smallest.map(SizeLimitDefaults::uncuttable).orElse(""),
-          remedy(draft, policy.name(), smallest.isPresent()));
+          remedy(draft, run, policy.name(), smallest.isPresent()));
     }
   }
 
@@ -152,11 +160,12 @@ final class SizeLimitDefaults {
         .collect(Collectors.joining());
   }
 
-  private static String remedy(RunDraft draft, String policy, boolean promisesSize) {
-    if (!promisesSize && !fitsByWidth(draft) && draft.given().has(POLICY)) {
+  private static String remedy(
+      RunDraft draft, TrainingRun run, String policy, boolean promisesSize) {
+    if (!promisesSize && !fitsByWidth(draft, run) && draft.given().has(POLICY)) {
       return " Policy %s cannot promise a size, so leave --pruning out.".formatted(policy);
     }
-    if (fitsByWidth(draft) && draft.given().has(WIDTH)) {
+    if (fitsByWidth(draft, run) && draft.given().has(WIDTH)) {
       return " A narrower network may fit, so leave model.width out.";
     }
     if (draft.continues()) {

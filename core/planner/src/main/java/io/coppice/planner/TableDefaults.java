@@ -75,6 +75,7 @@ final class TableDefaults {
     Overrides given = draft.given();
     return !draft.hasDifferentialPrivacy()
         && !given.has(FILE)
+        && draft.facts().purpose() != Purpose.WARM_START
         && given.get(ALGORITHM).stream().allMatch(TrainingPlan.TABLE_ALGORITHM::equals)
         && given.get(NETWORK).stream().allMatch(Architecture.TABULAR::equals);
   }
@@ -90,7 +91,9 @@ final class TableDefaults {
             .previous()
             .map(series -> series.latest().algorithm().name().equals(own))
             .orElseGet(() -> draft.facts().data().isPresent() && isTable(draft));
-    if (!hadRecipe || !draft.algorithm().name().equals(general)) {
+    if (!hadRecipe
+        || draft.facts().purpose() == Purpose.WARM_START
+        || !draft.algorithm().name().equals(general)) {
       return Optional.empty();
     }
     return Optional.of(

@@ -77,8 +77,6 @@ final class TrafficLimit {
     chooseDensity.accept(densities[low]);
     if (need(draft, new DefinitionBuilder(draft).build()) > whole) {
       leaveUnpruned(draft); // the masks of a tiny network cost more than they save
-    } else {
-      FineTuning.undo(draft);
     }
   }
 
@@ -149,7 +147,7 @@ final class TrafficLimit {
     return MaskPolicy.of(run).needsDensity()
             && !draft.continues()
             && run.getPruning().getStartDensity() == null
-        ? "The run starts with all weights. If they are untrained, --pruning prunefl needs less."
+        ? "The run starts with all weights. If they are untrained, --pruning probe needs less."
         : "A smaller network would need less, and so would fewer --rounds than %d%s."
             .formatted(
                 run.getRounds(), draft.hasDifferentialPrivacy() ? "" : " with more --local-steps");

@@ -58,6 +58,8 @@ public final class TrainingDefaults {
   private static final NavigableMap<Integer, Integer> BATCH_SIZES =
       new TreeMap<>(Map.of(0, 10, 100, 20, SMALL, 50, 20_000, 100));
 
+  private static final int MANY_CLASSES = 10;
+
   private static final int MIN_STEPS = 20;
   private static final int MAX_STEPS_PER_EPOCH = 50;
   private static final int SHORT_RUN = 30;
@@ -83,7 +85,7 @@ public final class TrainingDefaults {
    *
    * @param samples the total number of samples over all agents
    */
-  private static boolean exist(Dataset data, int samples) {
+  public static boolean areFew(Dataset data, int samples) {
     return areSharedEvenly(data, samples) || (data.areResizable() && samples < FEW_IMAGES);
   }
 
@@ -125,7 +127,7 @@ public final class TrainingDefaults {
    * @param ofAgent the number of samples per agent
    */
   static void choose(RunDraft draft, Dataset data, int samples, int ofAgent) {
-    if (!exist(data, samples)) {
+    if (!areFew(data, samples)) {
       return;
     }
     boolean areImages = data.kind() == DataKind.IMAGES;
@@ -157,12 +159,13 @@ public final class TrainingDefaults {
     }
     // Train longer for regression, which uses half the learning rate, and for many classes, which
     // have few samples each.
-    boolean learnsSlowly =
-        data.target().isPresent() || data.classes() > PruningDefaults.MANY_CLASSES;
+    boolean learnsSlowly = data.target().isPresent() || data.classes() > MANY_CLASSES;
     int epochs = isTable && learnsSlowly ? 2 : 1;
     String size = String.format("%,d samples per agent", ofAgent);
     chooseSteps(draft, batch, ofAgent, epochs, size);
-    if (isTable && !DataDefaults.hasOtherNetwork(draft)) {
+    boolean isWarmTabular =
+        NetworkFile.isWarmStart(draft.given()) && !draft.data().equals(draft.data().withoutRamps());
+    if (isTable && (!DataDefaults.hasOtherNetwork(draft) || isWarmTabular)) {
       // Regression takes smaller steps, so it needs a stronger weight decay to avoid overfitting.
       int strength = draft.validatesEachRound() && data.target().isPresent() ? 3 : 1;
       double decay =
@@ -230,11 +233,7 @@ public final class TrainingDefaults {
       return;
     }
     String why = "about %d steps in all".formatted(TOTAL_STEPS);
-    boolean prunesSlowly =
-        draft.policy().filter(MaskPolicy::prunesSlowly).isPresent()
-            || draft.get(MAX_DENSITY).isPresent();
-
-    if (!draft.continues() && !prunesSlowly) {
+    if (!draft.continues() && draft.policy().filter(MaskPolicy::prunesSlowly).isEmpty()) {
       int rounds =
           draft.given().get(LOCAL_STEPS).map(steps -> TOTAL_STEPS / steps).orElse(FEW_ROUNDS);
       draft.choose(ROUNDS, Math.clamp(rounds, FEW_ROUNDS, Settings.DEFAULT_ROUNDS), why);

@@ -76,7 +76,7 @@ class ContinuationTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured pruning.policy=units",
+        "training.learning-rate=0.05 rounds=30 agents.expected=4 cost=measured",
         "encoding.bits=0 pruning.policy=none training.learning-rate=0.05",
         "model.network=logistic data.target.mean=3 data.target.deviation=2 pruning.policy=none",
         "model.file=src/test/resources/gru.npz model.network=mlp pruning.policy=none",
@@ -100,6 +100,15 @@ class ContinuationTest {
                     .setModel(first.getModel())
                     .build()))
         .isEmpty();
+  }
+
+  @Test
+  void unitsContinuesOnlyOnceARetrainingAsksForIt() {
+    first("pruning.policy=units");
+
+    assertThat(next("").getPruning().getPolicy()).isEqualTo("none");
+    next("pruning.policy=units");
+    assertThat(next("").getPruning().getPolicy()).isEqualTo("units");
   }
 
   @Test
@@ -195,7 +204,7 @@ class ContinuationTest {
     mask = TestRecords.firstUnits(run, 1);
     double cost = UnitPruning.cost(run.architecture(), mask);
 
-    TrainingRun next = next("", "a", "b");
+    TrainingRun next = next("pruning.policy=units", "a", "b");
 
     assertThat(next.getData().getClasses()).containsExactly("b", "c", "a");
     assertThat(mask.keptPerLayer())

@@ -38,25 +38,25 @@ class DensityDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "pruning.policy=prunefl, probe, takes density 0.1",
-    "pruning.policy=prunefl privacy.epsilon=8, probe, takes density 0.1",
-    "pruning.policy=prunefl pruning.reconfigure-every=2, probe, does not use",
+    "pruning.policy=probe, probe, takes density 0.1",
+    "pruning.policy=probe privacy.epsilon=8, probe, takes density 0.1",
+    "pruning.policy=probe pruning.reconfigure-every=2, probe, does not use",
     "pruning.policy=prunefl privacy=false, prunefl, ''",
     "pruning.density=0.2, probe, ''",
     "max-traffic=1GB, none, within the limit",
-    "max-traffic=1GB pruning.policy=prunefl, none, within the limit",
-    FILE + "untrained.npz pruning.density=0.2, probe, Embedding tables are never pruned",
+    "max-traffic=1GB pruning.policy=probe, none, within the limit",
+    FILE + "untrained.npz pruning.density=0.2, probe, Some large tensors are never pruned",
     FILE + "untrained.npz pruning.density=0.2, probe, look untrained",
     FILE + "untrained.npz pruning.density=0.2, probe, use --pruning magnitude",
-    FILE + "untrained.npz privacy=false, prunefl, ''",
+    FILE + "untrained.npz privacy=false, none, ''",
     FILE + "trained.npz privacy=false, none, ''",
     FILE + "trained.npz pruning.density=0.2, magnitude, has trained or frozen weights",
     FILE + "frozen.npz pruning.density=0.2, magnitude, has trained or frozen weights",
     FILE + "frozen.npz pruning.density=0.2, magnitude, Frozen tensors are neither sent nor pruned",
     FILE + "adapters.npz pruning.density=0.2, magnitude, the merged model has no zeros",
-    FILE + "convolutional.npz pruning.density=0.2, magnitude, --pruning prunefl saves more",
-    FILE + "convolutional.npz pruning.policy=prunefl, probe, as if they were untrained",
-    FILE + "trained.npz pruning.policy=prunefl, probe, can cost them much accuracy"
+    FILE + "convolutional.npz pruning.density=0.2, magnitude, --pruning probe saves more",
+    FILE + "convolutional.npz pruning.policy=probe, probe, as if they were untrained",
+    FILE + "trained.npz pruning.policy=probe, probe, can cost them much accuracy"
   })
   void onlyUntrainedWeightsStartSparseByDefault(String settings, String policy, String note) {
     Plan plan = plan(settings);
@@ -67,7 +67,7 @@ class DensityDefaultsTest {
   @ParameterizedTest
   @CsvSource({"untrained.npz, 0.1, true", "trained.npz, 0.3, false"})
   void aFileIsPrunedBeforeItsDigestsAreTaken(String file, double density, boolean isRescaled) {
-    Plan plan = plan(FILE + file + " pruning.policy=prunefl pruning.density=0.3");
+    Plan plan = plan(FILE + file + " pruning.policy=probe pruning.density=0.3");
     TrainingPlan run = TrainingPlan.of(plan.definition(), 0);
     float[] dense = ModelFile.parameters(Path.of("src/test/resources", file));
     float[] sparse = plan.parameters().get().orElseThrow();
@@ -118,7 +118,7 @@ class DensityDefaultsTest {
     PruningPolicy rest = Plans.define(Continuation.rest(first, 2, _ -> {}), after).getPruning();
 
     assertThat(
-            Plans.define(new Overrides().set("pruning.policy=prunefl"), after)
+            Plans.define(new Overrides().set("pruning.policy=probe"), after)
                 .getPruning()
                 .getTargetDensity())
         .isEqualTo(0.5);
@@ -130,7 +130,7 @@ class DensityDefaultsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "privacy.epsilon=8 pruning.policy=prunefl"})
+  @ValueSource(strings = {"pruning.policy=units", "privacy.epsilon=8 pruning.policy=probe"})
   void everyReaderRefusesAForgedUploadOfImportance(String settings) {
     TrainingRun forged = plan(settings).definition();
     assertThat(DefinitionRules.fault(forged)).isEmpty();

@@ -118,7 +118,7 @@ class OverridesTest {
           {agents: {participants: 3, quorum: 4}} | f:1:36: agents.quorum is 4; it must be at most agents.participants, 3.
           {agents: {trusted-keys: [a b]}}        | f:1:25: agents.trusted-keys: 'b' is not an Ed25519 public key: 60 characters of base64, as 'coppice keys show' prints.
           {agents: {deadline: 1w}}               | f:1:21: agents.deadline is 1w; it must be a duration such as 60s, 5m or 1h, at most 365d.
-          {training: {local-steps: 7000}}        | f:1:26: training.local-steps times training.batch is 140000; it must be at most 65536 where pruning.policy prunefl gathers gradients.
+          {training: {local-steps: 7000}, pruning: {policy: prunefl}} | f:1:26: training.local-steps times training.batch is 140000; it must be at most 65536 where pruning.policy prunefl gathers gradients.
           {pruning: {policy: none, max-density: 0.5}} | f:1:39: pruning.policy none does not use pruning.max-density; leave it out, or use --pruning prunefl.
           """)
   void reportsEachMistakeInOneSentence(String text, String message) {
@@ -143,11 +143,15 @@ class OverridesTest {
 
   @Test
   void newPolicyDropsUnusedSettings() {
-    Overrides draft = new Overrides().set("pruning.max-density=0.5").set("pruning.density=0.1");
+    Overrides draft =
+        new Overrides()
+            .set("pruning.max-density=0.5")
+            .set("pruning.density=0.1")
+            .withPolicy("prunefl");
     assertThat(draft.complete().getPruning().getTargetDensity()).isEqualTo(0.1);
-    TrainingRun snip = draft.withPolicy("snip").complete().build();
-    assertThat(snip.getPruning().getMaxDensity()).isNull();
-    assertThat(snip.getPruning().getTargetDensity()).isEqualTo(0.1);
+    TrainingRun probe = draft.withPolicy("probe").complete().build();
+    assertThat(probe.getPruning().getMaxDensity()).isNull();
+    assertThat(probe.getPruning().getTargetDensity()).isEqualTo(0.1);
     assertThat(draft.withPolicy("none").complete().getPruning().getTargetDensity()).isNull();
     Overrides aim = new Overrides().set("pruning.density=0.1").withPolicy("prunefl");
     assertThat(aim.complete().getPruning().getTargetDensity()).isEqualTo(0.1);
@@ -171,7 +175,9 @@ class OverridesTest {
                   + " pruning, ");
     }
     assertThatThrownBy(
-            () -> run("{evaluation: {patience: 9}, pruning: {density: 0.1, max-density: 0.5}}"))
+            () ->
+                run(
+                    "{evaluation: {patience: 9}, pruning: {policy: prunefl, density: 0.1, max-density: 0.5}}"))
         .hasMessageContaining(
             "evaluation.patience is 9, but with these settings policy prunefl prunes until the last"
                 + " round; leave it out.");
@@ -181,7 +187,7 @@ class OverridesTest {
 
   @Test
   void quantisesUnlessAnEncodingIsChosen() {
-    TrainingPlan usual = TrainingPlan.of(run("rounds: 3"), 0);
+    TrainingPlan usual = TrainingPlan.of(run("pruning: {policy: prunefl}"), 0);
     assertThat(usual.encoding(ShardKind.DELTA)).isEqualTo(TensorEncoding.INT8);
     assertThat(usual.encoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.UFLOAT8);
     assertThat(usual.aggregateEncoding(ShardKind.IMPORTANCE)).isEqualTo(TensorEncoding.FLOAT32);
@@ -262,7 +268,7 @@ class OverridesTest {
           {agents: {participants: 7, quorum: 5}} | agents.participants none, not 7
           {agents: {deadline: 1s}}          | agents.deadline 1m, not 1s
           {cost: measured}                  | cost paper, not measured
-          {encoding: {importance: bfloat16}} | encoding.importance ufloat8, not bfloat16
+          {encoding: {importance: ufloat8}} | encoding.importance bfloat16, not ufloat8
           {encoding: {aggregate: float32}} | encoding.aggregate bfloat16, not float32
           """)
   void namesTheSettingThatDiffers(String text, String difference) {

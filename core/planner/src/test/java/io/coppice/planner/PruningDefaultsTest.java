@@ -3,9 +3,6 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
-import io.coppice.data.Dataset;
-import io.coppice.data.source.Datasets;
-import io.coppice.data.source.Split;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
@@ -13,16 +10,12 @@ import io.coppice.run.model.ContinuedModel;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
-import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.KeyPair;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -56,35 +49,17 @@ class PruningDefaultsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        TABLE + "2 | 0.25 | 0",
-        TABLE + "3 | 0.5 | 0",
-        TABLE + "8 | 0.5 | 10",
-        TABLE + "26 pruning.policy=units | 0.2 | 10",
-        "model.network=lenet5 | 0.25 | 10",
-        "model.input=[3,32,32] | 0.7 | 10",
-        "model.network=conv2 | 0.25 | 0",
-        OWN + "| 0.5 | 10"
+        TABLE + "2 | 0",
+        TABLE + "8 | 10",
+        "privacy=false | 10",
+        "model.network=conv2 | 0",
+        OWN + "| 10"
       })
-  void aPrivateRunCutsUnits(String settings, double cost, int firstCut) {
-    PruningPolicy pruning = draft(settings + " rounds=50").complete().getPruning();
-    assertThat(pruning.getPolicy()).isEqualTo("units");
-    assertThat(pruning.getTargetCost()).isEqualTo(cost);
+  void unitsLeavesHalfOfTheNetwork(String settings, int firstCut) {
+    PruningPolicy pruning =
+        draft(settings + " rounds=50 pruning.policy=units").complete().getPruning();
+    assertThat(pruning.getTargetCost()).isEqualTo(0.5);
     assertThat(pruning.getDecisions().getFirst()).isEqualTo(firstCut);
-  }
-
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      value = {
-        "rounds=7 | none | at least 8 rounds",
-        TABLE + "26 | none | over 10 classes",
-        "model.network=logistic rounds=50 | none | hardly any channels or neurons",
-        WEIGHTS + " | none | as an ONNX file",
-        WEIGHTS + " rounds=30 | none | --density or --max-traffic"
-      })
-  void theDefaultFallsBackAndSaysWhy(String settings, String policy, String reason) {
-    assertThat(draft(settings).complete().getPruning().getPolicy()).isEqualTo(policy);
-    assertThat(explanation(draft(settings))).contains(reason);
   }
 
   /** The convolutional network has a class token before its first convolution. */
@@ -97,9 +72,9 @@ class PruningDefaultsTest {
     "convolutional.npz rounds=6, 6, 100, none",
     "convolutional.npz rounds=200, 200, 5, none",
     "convolutional.npz pruning.density=0.3, 8, 100, magnitude",
-    "convolutional.npz pruning.policy=prunefl, 8, 100, probe",
+    "convolutional.npz pruning.policy=probe, 8, 100, probe",
     "convolutional.npz training.local-steps=5, 150, 5, none",
-    "convolutional.npz privacy=false, 150, 5, prunefl",
+    "convolutional.npz privacy=false, 150, 5, none",
     "convolutional.npz privacy.epsilon=8 rounds=30, 30, 1, none",
     "convolutional.npz privacy.epsilon=8 rounds=30 pruning.density=0.3, 30, 1, magnitude",
     "gru.npz, 150, 5, none"
@@ -156,10 +131,9 @@ class PruningDefaultsTest {
   @ParameterizedTest
   @CsvSource({
     "rounds=6, magnitude",
-    "rounds=150 pruning.policy=prunefl, probe",
+    "rounds=150 pruning.policy=probe, probe",
     "privacy=false, magnitude",
-    "privacy=false pruning.max-density=0.5, prunefl",
-    "pruning.policy=snip, snip"
+    "privacy=false pruning.policy=prunefl, prunefl"
   })
   void aDensityIsEnoughToPruneAnNpzNetwork(String settings, String policy) {
     PruningPolicy pruning =
@@ -186,32 +160,22 @@ class PruningDefaultsTest {
 
   @Test
   void pruneFlKeepsItsOwnSchedule() {
-    PruningPolicy pruning = draft(TABLE + "2 privacy=false").complete().getPruning();
+    PruningPolicy pruning =
+        draft(TABLE + "2 privacy=false pruning.policy=prunefl").complete().getPruning();
     assertThat(pruning.getPolicy()).isEqualTo("prunefl");
     assertThat(pruning.getReconfigureEvery()).isEqualTo(25);
     assertThat(pruning.getTargetCost()).isNull();
   }
 
-  @Test
-  void anOpenRunThatIsShortByDefaultCutsUnits(@TempDir Path directory) throws IOException {
-    Path file =
-        Files.writeString(directory.resolve("a.csv"), "size,label\n" + "1.5,a\n2.5,b\n".repeat(20));
-    Dataset table = Datasets.open(file, Split.TRAIN);
-    Facts facts = Plans.of(table, table.spec());
-    assertThat(Plans.define(given(""), facts).getPruning().getPolicy()).isEqualTo("none");
-    assertThat(Plans.define(given("model.network=mlp"), facts).getPruning().getPolicy())
-        .isEqualTo("units");
-    assertThat(Plans.define(given("model.network=mlp rounds=150"), facts).getPruning().getPolicy())
-        .isEqualTo("units");
-  }
-
   /** 26 whole rounds, 24 at density 0.7, and importance worth one round make 43.8 of 50. */
   @Test
   void aRunThatIsTooShortForPruneFlSaysSo() {
-    assertThat(explanation(draft("privacy=false rounds=50")))
+    assertThat(explanation(draft("privacy=false pruning.policy=prunefl rounds=50")))
         .contains("1 pruning step in 50 rounds, it saves at most 13 % of the upload");
-    assertThat(explanation(draft("privacy=false rounds=27"))).contains("saves none");
-    assertThat(explanation(draft("privacy=false rounds=100"))).doesNotContain("too short");
+    assertThat(explanation(draft("privacy=false pruning.policy=prunefl rounds=27")))
+        .contains("saves none");
+    assertThat(explanation(draft("privacy=false pruning.policy=prunefl rounds=100")))
+        .doesNotContain("too short");
   }
 
   @ParameterizedTest
@@ -230,7 +194,8 @@ class PruningDefaultsTest {
 
   @Test
   void aSeriesKeepsTheSmallNetwork() {
-    TrainingPlan first = TrainingPlan.of(draft(TABLE + "2").complete().build(), 0);
+    TrainingPlan first =
+        TrainingPlan.of(draft(TABLE + "2 pruning.policy=units").complete().build(), 0);
     Mask small = TestRecords.firstUnits(first, 8);
 
     TrainingRun second = next(first, small, "");
@@ -242,10 +207,7 @@ class PruningDefaultsTest {
     assertThat(second.getPruning().getPolicy()).isEqualTo("none");
     assertThat(second.getEvaluation().getPatience()).isEqualTo(30);
     assertThat(next(first, small, "rounds=140").getEvaluation().getPatience()).isZero();
-    assertThat(
-            next(first, small, "pruning.policy=prunefl pruning.density=0.05")
-                .getPruning()
-                .getReconfigureEvery())
+    assertThat(next(first, small, "pruning.density=0.05").getPruning().getReconfigureEvery())
         .isEqualTo(25);
     assertThat(
             next(TrainingPlan.of(second, 0), small, "pruning.policy=units")

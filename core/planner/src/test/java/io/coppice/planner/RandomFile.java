@@ -26,7 +26,7 @@ final class RandomFile {
   }
 
   private void draw() {
-    String policy = pick("none", "prunefl", "snip", "magnitude");
+    String policy = pick("none", "prunefl", "probe", "magnitude");
     int rounds = between(60, 400);
     values.put("rounds", String.valueOf(rounds));
     maybe("run", pick("a", "run-1", "7"));
@@ -70,7 +70,7 @@ final class RandomFile {
       values.put("pruning.max-density", "0." + between(50, 99));
       maybe("pruning.density", "0." + between(10, 49));
     }
-    if (List.of("snip", "magnitude").contains(policy)) {
+    if (List.of("probe", "magnitude").contains(policy)) {
       values.put("pruning.density", "0." + between(10, 99));
     }
   }

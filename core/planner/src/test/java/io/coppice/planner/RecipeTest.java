@@ -73,7 +73,7 @@ class RecipeTest {
           new RunDraft(LocalPartners.join(given(), _ -> KEY), Plans.of(data, data.spec()));
       DataDefaults.choose(draft);
       TrainingDefaults.choose(draft, data, 3 * ofAgent, ofAgent);
-      PruningDefaults.choose(draft);
+      PolicyChoice.choose(draft);
       assertNoDeviation(TrainingPlan.of(new DefinitionBuilder(draft).build(), 0));
     }
   }

@@ -160,7 +160,7 @@ class SizeLimitDefaultsTest {
                   one.getPrivacy().setEpsilon(i % 2 == 0 ? 1.0 : null);
                   one.getPrivacy().setStatisticsEpsilon(1.0);
                   EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
-                  one.setModel(new ModelDefinition(List.of(), null, from, true, List.of()));
+                  one.setModel(new ModelDefinition(List.of(), null, from, true, List.of(), null));
                   return TestRecords.withLayout(one, run.layout());
                 })
             .toList();
@@ -179,7 +179,7 @@ class SizeLimitDefaultsTest {
         "model.network=conv2 model.input=[1,8,8]",
         "model.network=conv4",
         "model.network=logistic",
-        "model.network=lenet5 pruning.policy=snip pruning.density=0.5",
+        "model.network=lenet5 pruning.policy=magnitude pruning.density=0.5",
         "privacy.epsilon=3 model.network=shallow data.classes=[a,b]" + COLUMNS,
         TABLE,
         "algorithm=fedavg-table data.target.mean=3 data.target.deviation=2" + COLUMNS,
@@ -332,7 +332,7 @@ class SizeLimitDefaultsTest {
     TrainingPlan run = define(TABLE + " max-macs=500");
     assertThat(run.definition().getArchitecture().getWidth()).isEqualTo(20);
     assertThat(run.prunesNothing()).isTrue();
-    assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21 pruning.policy=prunefl"))
+    assertThatThrownBy(() -> define(TABLE + " max-macs=500 model.width=21 pruning.policy=probe"))
         .hasMessageContaining("leave model.width out");
   }
 
@@ -381,7 +381,7 @@ class SizeLimitDefaultsTest {
         "max-size=50 | a size such as 50kB",
         "max-macs=0 | a number such as 200k",
         "max-size=5kB rounds=5 | at least 8 rounds",
-        "max-size=5kB pruning.policy=prunefl | leave --pruning out",
+        "max-size=5kB pruning.policy=probe | leave --pruning out",
         "max-size=1MB model.file=src/test/resources/gru.npz model.network=mlp | or an ONNX file"
       })
   void aSizeLimitThatCannotWorkIsRefused(String settings, String sentence) {

@@ -5,13 +5,9 @@ import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.Role;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.Magnitude;
-import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;
 import io.coppice.run.view.RunCosts.Traffic;
-import io.coppice.schemas.RecordCopies;
-import io.coppice.schemas.TrainingRun;
 import io.coppice.service.HostReport.Capacity;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,8 +22,6 @@ final class CostForecast {
 
   private static final int LARGE_PARAMETERS = 1_000_000;
   private static final double LARGE_LOG_BYTES = 1e9;
-  private static final double MILD_DENSITY = 0.3;
-  private static final double MIN_SAVING = 0.15;
 
   private final TrainingPlan run;
   private final Optional<Capacity> host;
@@ -109,39 +103,13 @@ final class CostForecast {
     lines.add(
         Diagnostic.info(
             "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
-    pruningHint().ifPresent(lines::add);
+
     if (run.isPrivate() && run.allPartnersKeep()) {
       lines.add(
           Diagnostic.info(
               "A partner on a thin link can decline its keeper with 'coppice join --no-keeper'. It must then trust the other keepers, who download more."));
     }
     return lines;
-  }
-
-  /** What a density would save, if the network is pruned only on request. */
-  private Optional<Diagnostic> pruningHint() {
-    TrainingRun pruned = RecordCopies.of(run.definition());
-    MaskPolicy byDefault = new Magnitude();
-    if (run.hasLayers()
-        || !run.prunesNothing()
-        || run.startsSparse()
-        || pruned.getRounds() < byDefault.minRounds()) {
-      return Optional.empty();
-    }
-    pruned.getPruning().setPolicy(byDefault.name());
-    pruned.getPruning().setTargetDensity(MILD_DENSITY);
-    pruned.getPruning().setDecisions(byDefault.schedule(pruned));
-    double saving =
-        1
-            - RunCosts.most(TrainingPlan.of(pruned, 0)).partner(run).total()
-                / most.partner(run).total();
-    if (saving < MIN_SAVING) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        Diagnostic.info(
-            "Pruning with --density %s would save about %.0f %% of a partner's traffic, and may cost some accuracy. Pretrained networks and transformers tolerate less pruning than others, and Flower clients cannot prune.",
-            MILD_DENSITY, 100 * saving));
   }
 
   private Diagnostic traffic(String who, Function<RunCosts, Traffic> role) {

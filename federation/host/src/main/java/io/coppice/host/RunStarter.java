@@ -201,7 +201,7 @@ public final class RunStarter {
     }
     plan.explain(details);
     TrainingRun run = plan.named(id);
-    return publish(run, plan.weights(run), options.data(), options.schema(), List.of());
+    return publish(plan, run, plan.weights(run), options.data(), options.schema(), List.of());
   }
 
   Optional<TrainingPlan> startNext(Overrides given, NextRun next)
@@ -221,7 +221,7 @@ public final class RunStarter {
     var weights = next.addWeights(run);
     tell(plan);
     plan.explain(details);
-    return publish(run, weights, data, schema, next.runs());
+    return publish(plan, run, weights, data, schema, next.runs());
   }
 
   /**
@@ -309,6 +309,7 @@ public final class RunStarter {
   }
 
   private Optional<TrainingPlan> publish(
+      Plan plan,
       TrainingRun run,
       IntFunction<List<CheckpointShard>> weights,
       Optional<Path> data,
@@ -318,7 +319,7 @@ public final class RunStarter {
     if (options.dryRun()) {
       checkCosts(run);
       out.println("The definition is valid.");
-      describe(run, earlier);
+      describe(plan, run, earlier);
       return Optional.empty();
     }
     checkFits(TrainingPlan.of(run, 0), cluster.createTopics(sizing));
@@ -342,7 +343,7 @@ public final class RunStarter {
     try (StopSignal _ = new StopSignal()) { // Ctrl-C waits until the run is written
       TrainingPlan defined = TrainingPlans.define(log, run, weights, out::println);
       out.printf("Run %s is defined. It starts as soon as its agents have joined.%n", defined.id());
-      describe(run, earlier);
+      describe(plan, run, earlier);
       return Optional.of(defined);
     }
   }
@@ -475,9 +476,9 @@ public final class RunStarter {
             UserError.badInput("Run %s already exists, with %s.", existing.id(), difference));
   }
 
-  private void describe(TrainingRun run, List<TrainingPlan> earlier) {
+  private void describe(Plan plan, TrainingRun run, List<TrainingPlan> earlier) {
     TrainingPlan read = TrainingPlan.of(run, 0);
-    SettingsText.summary(read).forEach(out::println);
+    SettingsText.summary(read, plan.pruningHint()).forEach(out::println);
     if (read.allowsOwnLoops()) {
       out.printf(
           "Scripts with loss= take %s of %s per round. A partner's own loop (train=) sets its own steps and learning rate.%n",

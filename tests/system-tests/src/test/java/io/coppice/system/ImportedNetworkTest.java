@@ -66,6 +66,7 @@ class ImportedNetworkTest {
         .set("agents.expected=2")
         .set("agents.quorum=2")
         .set("training.learning-rate=0.01")
+        .set("pruning.policy=prunefl")
         .set("pruning.reconfigure-every=2")
         .set("evaluation.every=2")
         .set("shard-values=1000");

@@ -450,7 +450,6 @@ class PrivacyAttacksTest {
           Map.entry("AgentJoined.joinedAt", Field.PUBLIC),
           Map.entry("AgentJoined.sampleCount", Field.SAME),
           Map.entry("AgentJoined.maxWeight", Field.SAME),
-          Map.entry("AgentJoined.costProfile", Field.NEVER),
           Map.entry("AgentJoined.publicKey", Field.PUBLIC),
           Map.entry("AgentJoined.keeperKeys", Field.NEVER),
           Map.entry("UpdateSubmitted.runId", Field.SAME),

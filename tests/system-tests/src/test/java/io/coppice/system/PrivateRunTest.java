@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Private runs, in which agents blind and keepers unblind. The rest of the cluster is that of open
- * runs. {@link TwelveMonthsTest} has a whole run with PruneFL.
+ * runs. {@link TwelveMonthsTest} has a whole run with probes.
  */
 @Tag("slow")
 @ExtendWith(SharedCluster.class)

@@ -204,11 +204,7 @@ class PythonPartnersTest {
 
     TrainingPlan run =
         define(
-            "looping",
-            "operator/1.npz",
-            "rounds=6",
-            "pruning.policy=prunefl",
-            "pruning.density=0.5");
+            "looping", "operator/1.npz", "rounds=6", "pruning.policy=probe", "pruning.density=0.5");
     cluster.await("c is inside its loop", () -> output("c").contains("hangs"));
     kill(victim);
     cluster.await("its child ends", () -> output("c").contains("start the script again"));
@@ -474,7 +470,7 @@ class PythonPartnersTest {
             "mixed",
             DIGITS_NETWORK.toString(),
             "rounds=6",
-            "pruning.policy=prunefl",
+            "pruning.policy=probe",
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.
     cluster.await("north has answered", () -> output("north").contains("takes part"));
@@ -578,6 +574,7 @@ class PythonPartnersTest {
             "training.batch=60", // all samples, in any order
             "training.learning-rate=0.1",
             "training.server-optimiser=adam",
+            "pruning.policy=prunefl",
             "pruning.reconfigure-every=2",
             "encoding=float32",
             "data.shares=[0.3, 0.1, 0.1, 0.1, 0.1, 0.1, 0.05, 0.05, 0.05, 0.05]",

@@ -101,13 +101,13 @@ class SeriesTest {
         started(
             "--run few --no-privacy --model logistic --agents 1 --rounds 2 --pruning none --set data.classes=[0,1,2] --set data.left-out=0.9"));
 
-    TrainingPlan second = started("--from last:cut-1");
+    TrainingPlan second = started("--from last:cut-1 --pruning units");
     assertThat(second.id()).isEqualTo("cut-2");
     assertThat(second.definition().getTraining()).isEqualTo(first.definition().getTraining());
     CommandRun early = start("--from last:cut-1");
     assertThat(early.exitCode()).isOne();
     assertThat(early.err()).startsWith("Run cut-2 is not finished");
-    assertThat(start("--from last --run cut-2 --if-absent").out())
+    assertThat(start("--from last --pruning units --run cut-2 --if-absent").out())
         .contains("already exists with this definition");
     otherSeriesLearnsNewClasses();
     assertThat(needed()).containsExactly("cut-1", "few-2");

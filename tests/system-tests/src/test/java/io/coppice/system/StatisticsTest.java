@@ -72,7 +72,7 @@ class StatisticsTest extends CoalitionStory {
   private void aRepeatNeedsOneYes() throws Exception {
     Machine.Command again =
         operator.type(
-            "coppice run start --run again --rounds 6 --data north.csv --pruning prunefl --set evaluation.every=1");
+            "coppice run start --run again --rounds 6 --data north.csv --pruning probe --set evaluation.every=1");
     for (Machine.Command join : joins.values()) {
       join.await("It counts the same people again");
       join.answer("yes");

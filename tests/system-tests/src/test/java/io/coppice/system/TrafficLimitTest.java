@@ -26,7 +26,7 @@ class TrafficLimitTest extends CoalitionStory {
       long before = proxy.bytes();
 
       assertThat(start("--run thin --rounds 12 --max-traffic 1.1MB --data " + PATIENTS))
-          .contains("PruneFL starts at density");
+          .contains("probe starts at density");
       joins.values().forEach(join -> join.await("common model of thin"));
 
       assertThat((proxy.bytes() - before) / 3).isBetween(770_000L, 1_100_000L);

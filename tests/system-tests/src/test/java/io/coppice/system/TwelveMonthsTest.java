@@ -202,7 +202,7 @@ class TwelveMonthsTest extends CoalitionStory {
     joins.values().forEach(join -> join.await("Ready."));
     Command starting =
         operator.start(
-            "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --pruning prunefl --density 0.3 --set evaluation.every=2"
+            "run start --run tumours-1 --data test.csv --model logistic --rounds 6 --pruning probe --density 0.3 --set evaluation.every=2"
                 .split(" "));
     starting.await("east-agent does not take part: the data are not ready");
     joins.get(east).await("mean texture");

@@ -62,7 +62,10 @@ class ValidationTest extends CoalitionStory {
     start("--from last");
     awaitChoice(north, "month-3");
     assertThat(status("month-3").path("warning").asText()).contains("validation error rose");
-    assertThat(joins.get(north).output()).contains("month-3 has failed the partners' validation");
+    // The partner's own score may also doubt the model, and is then named as the reason.
+    assertThat(joins.get(north).output())
+        .contains("month-3: The partners' validation error rose")
+        .containsPattern("because month-3 (has failed the partners' validation|may be ruined)");
     assertThat(north.file("north/current").toRealPath()).isEqualTo(current);
     assertThat(start("--from last --dry-run")).contains("Continues from run month-2");
   }

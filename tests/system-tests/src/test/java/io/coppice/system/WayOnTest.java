@@ -24,7 +24,7 @@ class WayOnTest extends CoalitionStory {
         "east",
         "south",
         "west");
-    start("--run first --rounds 40 --pruning prunefl --set agents.deadline=2s --data " + PATIENTS);
+    start("--run first --rounds 40 --pruning probe --set agents.deadline=2s --data " + PATIENTS);
     List<Machine.Command> remaining = new ArrayList<>(joins.values());
     remaining.getLast().await("Joining run first,");
     awaitRound("first", 1);

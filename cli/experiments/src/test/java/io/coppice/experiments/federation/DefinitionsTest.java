@@ -283,7 +283,7 @@ class DefinitionsTest {
                   withoutKeys(plan.definition()),
                   RunCosts.least(run, run.lastRound() + 1, 3),
                   RunCosts.most(run),
-                  SettingsText.summary(run),
+                  SettingsText.summary(run, Optional.empty()),
                   SettingsText.description(plan.definition()),
                   plan.diagnostics()));
       Overrides rest = Continuation.rest(run, 1, parts::add);
@@ -445,12 +445,12 @@ class DefinitionsTest {
           demo iid | small | training.server-optimiser=adam ; for adam, set algorithm=fedavg
           demo iid | small | agents.participants=2 ; leave agents.participants out, or set algorithm=fedavg
           demo iid | small | cost=measured ; does not use measured costs
-          demo iid | small | pruning.density=0.3 ; none does not use pruning.density
+          demo iid | images | max-size=4kB pruning.density=0.3 ; to fit the size limit; leave pruning.density out
           demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
           start 3 OPTIONAL | small | max-size=1kB ; the smallest size limit that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
-          start 3 OPTIONAL | none | pruning.policy=prunefl max-size=2kB ; leave --pruning out
-          start 3 OPTIONAL | small | - | pruning.policy=none pruning.density=0.3 ; or use --pruning prunefl
+          start 3 OPTIONAL | none | pruning.policy=probe max-size=2kB ; leave --pruning out
+          start 3 OPTIONAL | small | - | pruning.policy=none pruning.density=0.3 ; or use --pruning probe
           start 4 REQUIRED | small | training.server-optimiser=plain ; or set algorithm to dpsgd
           """)
   void aRecipeSaysWhatItCannotHonour(String line, String sentence) {
@@ -487,10 +487,11 @@ class DefinitionsTest {
     "-, FIRST_DEMO",
     "seed=7 rounds=50 training.batch=20 algorithm=fedavg privacy=false, FIRST_DEMO",
     "training.batch=10, BUNDLED_DEMO",
+    "pruning.density=0.12, BUNDLED_DEMO",
     "privacy=true, BUNDLED_DEMO"
   })
   void theFirstDemoStaysShortWithItsOwnValues(String settings, Purpose purpose) {
-    assertThat(Purpose.ofDemo(given(settings))).isEqualTo(purpose);
+    assertThat(Purpose.ofDemo(Purpose.showingPruning(given(settings)))).isEqualTo(purpose);
   }
 
   private static Overrides given(String settings) {

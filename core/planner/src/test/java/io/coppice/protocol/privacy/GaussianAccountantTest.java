@@ -228,7 +228,8 @@ class GaussianAccountantTest {
               null,
               new EarlierRound(from, 0, ByteBuffer.allocate(32)),
               true,
-              List.of()));
+              List.of(),
+              null));
     }
     return TestRecords.withLayout(named.build(), run.layout());
   }

@@ -100,7 +100,7 @@ class ValidationCurveTest {
 
   @Test
   void onlyPrunedModelsCompete() {
-    validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same, "pruning.policy=prunefl");
+    validate(round -> 0.5 + 0.01 * Math.abs(round - 6), same -> same, "pruning.policy=probe");
     assertThat(curve.bestRound(49)).contains(40);
     assertThat(curve.bestBeforePruning(40).orElseThrow().round()).isEqualTo(5);
   }
@@ -131,13 +131,13 @@ class ValidationCurveTest {
   }
 
   @Test
-  void ownersAreAskedAboutAWiderNetworkAndAboutPruneFl() {
+  void ownersAreAskedAboutAWiderNetworkAndAboutProbes() {
     String steps = "training.local-steps=20";
     assertThat(Recipe.deviations(table(steps))).isEmpty();
     assertThat(Recipe.deviations(table(steps, "model.width=8"))).isEmpty();
     assertThat(Recipe.deviations(table(steps, "pruning.policy=units"))).isEmpty();
     assertThat(Recipe.deviations(table(steps, "model.width=65"))).containsOnlyKeys("model.width");
-    assertThat(Recipe.deviations(table(steps, "pruning.policy=prunefl")))
+    assertThat(Recipe.deviations(table(steps, "pruning.policy=probe")))
         .containsKey("pruning.policy");
   }
 

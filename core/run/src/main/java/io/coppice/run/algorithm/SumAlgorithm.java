@@ -6,7 +6,6 @@ import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.protocol.RefusedException;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.privacy.FixedPoint;
 import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
@@ -107,7 +106,6 @@ public abstract class SumAlgorithm implements Algorithm {
   public List<Choice<?>> defaults() {
     return List.of(
         new Choice<>(Settings.NETWORK, "none", "nothing is trained"),
-        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "nothing is pruned"),
         new Choice<>(Settings.EVALUATION_MODE, EvaluationMode.CENTRAL, "agents evaluate nothing"),
         new Choice<>(Settings.DELTA_ENCODING, TensorEncoding.INT64, "sums are exact"),
         new Choice<>(Settings.AGGREGATE_ENCODING, TensorEncoding.INT64, "sums are exact"));

@@ -152,9 +152,9 @@ public final class DefinitionValidator {
     Algorithm algorithm = defined.algorithm();
 
     expect(
-        Settings.isTabular(run) || run.getArchitecture().getWidth() == null,
+        Settings.hasWidth(run) || run.getArchitecture().getWidth() == null,
         Settings.WIDTH,
-        "model.width is only for the network tabular; leave it out.");
+        "model.width is only for the networks tabular and shallow; leave it out.");
     expect(
         !defined.countsRawValues() || !defined.isPrivate() || defined.hasDifferentialPrivacy(),
         Settings.EPSILON,

@@ -212,8 +212,8 @@ public final class Settings {
           Setting.optional(
                   "model.width",
                   whole("a whole number from 4 to 512", MIN_WIDTH, 512),
-                  "64; 32 below 1,000 rows",
-                  "Neurons in each hidden layer of the network tabular; owners are asked about more than 64")
+                  "64; 32 below 1,000 rows, and for shallow",
+                  "Neurons in each hidden layer of the networks tabular and shallow; owners are asked about more than 64")
               .in("architecture.width")
               .otherwise(run -> isTabular(run) ? Architecture.TABULAR_WIDTH : null));
 
@@ -507,9 +507,9 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "prunefl in open runs, units in most private ones, and none for a table. A density or traffic limit may choose probe or magnitude (docs/policies.md)",
-                  "How the mask changes; none is federated averaging (FedAvg). In a private run, prunefl means probe")
-              .otherwise(_ -> "prunefl")
+                  "none, or surgeon for photos. A size chooses probe, magnitude or units (docs/policies.md)",
+                  "How the mask changes; none is federated averaging (FedAvg)")
+              .otherwise(_ -> RunDefinition.NO_PRUNING)
               .alwaysShown());
 
   public static final Setting<Integer> RECONFIGURE_EVERY =
@@ -543,7 +543,7 @@ public final class Settings {
                   "pruning.density",
                   FRACTION,
                   "none",
-                  "Share of the weights that pruning aims to keep, such as 0.3. In a private run, prunefl takes 0.1 by default. With prunefl in an open run, the limit on the density moves from pruning.max-density to this value by the last round")
+                  "Share of the weights that pruning aims to keep, such as 0.3. The policy probe takes 0.1 by default. With prunefl, the limit on the density moves from pruning.max-density to this value by the last round")
               .in("pruning.targetDensity"));
 
   public static final Setting<Double> START_DENSITY =
@@ -557,7 +557,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.share",
                   number("a number above 0 and below 1", x -> x > 0 && x < 1),
-                  "0.2",
+                  "0.5",
                   "Share of the network's cost that units leaves without a size limit")
               .in("pruning.targetCost"));
 
@@ -566,7 +566,7 @@ public final class Settings {
           "pruning.importance",
           choice(ImportanceRounds.values()),
           ImportanceRounds.LAST_ROUND,
-          "Rounds whose gradients a decision of prunefl uses in an open run");
+          "Rounds whose gradients a decision of prunefl uses");
 
   public static final Setting<String> COST =
       add(
@@ -701,15 +701,15 @@ public final class Settings {
   }
 
   /** Whether a run has the network {@link Architecture#TABULAR}. */
-  static boolean isTabular(TrainingRun run) {
+  public static boolean isTabular(TrainingRun run) {
     return ImportedNetwork.isBuiltIn(run)
         && run.getArchitecture().getNetwork().equals(Architecture.TABULAR);
   }
 
-  /** Whether a run has the network {@link Architecture#TINY}. */
-  public static boolean isTiny(TrainingRun run) {
-    return ImportedNetwork.isBuiltIn(run)
-        && run.getArchitecture().getNetwork().equals(Architecture.TINY);
+  /** Whether a run has one of the networks that take {@link #WIDTH}. */
+  public static boolean hasWidth(TrainingRun run) {
+    return isTabular(run)
+        || (ImportedNetwork.isBuiltIn(run) && NETWORK.is(run, Architecture.SHALLOW));
   }
 
   /**

@@ -43,9 +43,7 @@ public sealed class DpSgd extends NetworkAlgorithm permits TableDpSgd {
 
   @Override
   public List<Choice<?>> defaults() {
-    return withOneStep(
-        new Choice<>(Settings.ROUNDS, 50, "more rounds need more noise"),
-        new Choice<>(Settings.POLICY, "none", "pruning costs accuracy under noise"));
+    return withOneStep(new Choice<>(Settings.ROUNDS, 50, "more rounds need more noise"));
   }
 
   static List<Choice<?>> withOneStep(Choice<?>... own) {

@@ -2,7 +2,6 @@ package io.coppice.run.algorithm.fedavg;
 
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.LocalTrainer;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -54,9 +53,7 @@ public final class TableFedAvg extends NetworkAlgorithm {
 
   @Override
   public List<Choice<?>> defaults() {
-    return List.of(
-        new Choice<>(Settings.NETWORK, Architecture.TABULAR, "the data are a table"),
-        new Choice<>(Settings.POLICY, RunDefinition.NO_PRUNING, "the network is small already"));
+    return List.of(new Choice<>(Settings.NETWORK, Architecture.TABULAR, "the data are a table"));
   }
 
   @Override
