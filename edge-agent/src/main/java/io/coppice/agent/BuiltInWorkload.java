@@ -135,7 +135,7 @@ final class BuiltInWorkload implements Workload {
         evaluator = run.evaluator();
       }
       long start = System.nanoTime();
-      Evaluation found = evaluator.evaluate(round.after(), round.mask(), data.holdOut().get());
+      Evaluation found = evaluator.evaluate(round.after(), data.holdOut().get());
       publish.accept(
           EvaluationRecords.toLog(
               run, round.round(), agentId, found, round.mask().density(), start));

@@ -57,7 +57,7 @@ public record DeviceLink(double bytesPerSecond) {
     double upload = seconds(UploadTime.largestUpdate(run));
     return unless(
         upload <= UploadTime.of(run, this).toSeconds(),
-        "A dense update takes up to %s; it must take less than agents.deadline and 15 minutes.",
+        "An update takes up to %s; it must take less than agents.deadline and 15 minutes.",
         Figures.clock(upload));
   }
 

@@ -252,6 +252,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     workload.checkNetwork(run);
     identity.consent().decideStart(log, run).enforce();
     refuseIf(keyFault(state));
+    device.memory().announce(run);
     data = workload.prepare(log, run, identity, device);
     LOG.info(device.memory().reserve(run));
   }
@@ -478,7 +479,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     return encoder.blinded(
         sorted,
         new Blinder(run, view.roundKeepers(), update.round(), identity.agentId()),
-        StartModel.digest(model.published(), model.parameters()));
+        StartModel.digest(model.published(), model.weights().values()));
   }
 
   private void submitted(ClientUpdate update, Basis basis, Uplink.Receipt receipt) {

@@ -1,15 +1,16 @@
 package io.coppice.agent;
 
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.MaskPolicy;
 import java.time.Duration;
 
 /**
  * How long an agent's transaction may stay open before the brokers abort it.
  *
  * <p>Readers of committed records wait for the oldest open transaction of a partition. So an agent
- * that dies while it submits holds up all later updates for this long. The limit is the time that a
- * dense update takes over a thin link, but at most the deadline of a round: later updates do not
- * count anyway.
+ * that dies while it submits holds up all later updates for this long. The limit is the time that
+ * the largest update takes over a thin link, but at most the deadline of a round: later updates do
+ * not count anyway.
  */
 final class UploadTime {
 
@@ -41,9 +42,10 @@ final class UploadTime {
         upload, Duration.ofMillis(run.definition().getParticipation().getDeadlineMillis()));
   }
 
-  /** Bytes of a dense delta and dense importance. */
+  /** Bytes of the largest delta plus any importance, but at least twice those of the delta. */
   static long largestUpdate(TrainingPlan run) {
-    return 2L * run.layout().size() * Float.BYTES;
+    long delta = MaskPolicy.mostActiveParameters(run);
+    return Float.BYTES * (delta + Math.max(delta, run.uploadValues(run.decisions().first())));
   }
 
   /**

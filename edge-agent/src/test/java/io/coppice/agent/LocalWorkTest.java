@@ -2,7 +2,7 @@ package io.coppice.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.learning.training.CostProfiler;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
@@ -37,9 +37,8 @@ class LocalWorkTest {
   }
 
   private void train() throws InterruptedException {
-    Mask mask = Mask.full(run.layout());
-    float[] model = run.initialParameters();
-    work.compute(new RunModel(-1, new MaskPublished(), mask, model), new NoTimeLeft());
+    Weights model = Weights.full(run.layout(), run.initialParameters());
+    work.compute(new RunModel(-1, new MaskPublished(), model), new NoTimeLeft());
   }
 
   private final class NoTimeLeft implements ClientWork.Turn {

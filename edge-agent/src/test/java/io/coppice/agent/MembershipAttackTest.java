@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.aggregation.IntegerSum;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
@@ -76,7 +76,7 @@ class MembershipAttackTest {
                 new Dataset.Shape(4, 1, 1, 2), rows, random.ints(rows.length, 0, 2).toArray())
             .subset(IntStream.range(0, withRecord ? OTHERS + 1 : OTHERS).toArray());
     MaskPublished published = new MaskPublished();
-    RunModel model = new RunModel(0, published, Mask.full(run.layout()), new float[size]);
+    RunModel model = new RunModel(0, published, Weights.full(run.layout(), new float[size]));
     try (ClientWork work =
         run.algorithm().client(run, "agent", AgentData.of(data), new SharedDevice(1))) {
       return work.compute(model, null).orElseThrow().values().floats();

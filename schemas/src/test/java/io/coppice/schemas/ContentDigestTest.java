@@ -105,14 +105,16 @@ class ContentDigestTest {
             "demo",
             12,
             1,
+            2,
             0,
             1,
             2,
             ByteBuffer.wrap(HexFormat.of().parseHex("0000803f000000bf")),
+            List.of(),
             List.of(7L, 9L),
             ByteBuffer.allocate(0));
     assertThat(HexFormat.of().formatHex(ContentDigest.of(shard).array()))
-        .isEqualTo("d7719fd62a0063badd71243788f126512355b6f765c18d3401b4b61cebd7965f");
+        .isEqualTo("6ed82986895fa4d191aad35185802ee8bd5c3f1c200dd7186360fede18f06f9b");
   }
 
   /** The second example of docs/log-format.md, computed by the same program. */

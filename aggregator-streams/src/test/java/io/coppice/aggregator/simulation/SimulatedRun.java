@@ -8,6 +8,7 @@ import io.coppice.common.aggregation.IntegerSum;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.protocol.LogTensors;
@@ -202,16 +203,16 @@ final class SimulatedRun {
 
   /** Its variances fill two precise shards. */
   private static void makeOwnNetwork(TrainingRun.Builder run) {
+    run.setModel(ImportedNetwork.toLog(ownWeights()));
+  }
+
+  private static Weights ownWeights() {
     ParameterLayout layout =
         ParameterLayout.builder()
             .weight("fc1", List.of(2, 4))
             .add("norm", ParameterTensor.Role.RUNNING_VARIANCE, List.of(5), false)
             .build();
-    run.setModel(ImportedNetwork.toLog(layout, ownWeights()));
-  }
-
-  private static float[] ownWeights() {
-    return new float[] {1, -2, 3, -4, 5, -6, 7, -8, 1, 1, 0.001f, 0.001f, 0};
+    return Weights.full(layout, new float[] {1, -2, 3, -4, 5, -6, 7, -8, 1, 1, 0.001f, 0.001f, 0});
   }
 
   private static TrainingRun makePrivate(TrainingRun.Builder builder, Random random) {
@@ -338,7 +339,7 @@ final class SimulatedRun {
     if (!hasSentMask) {
       hasSentMask = true;
       fold.onMask(publish(mask(0, MaskOrigin.INITIAL, Mask.full(run.layout()))));
-      fold.restore(0, 0, InitialModel.of(log, run));
+      fold.start(InitialModel.of(log, run));
     } else if (folded != null && fold.maskVersion() < run.maskVersionIn(fold.nextRound())) {
       fold.onMask(publish(nextMask()));
     }
@@ -490,7 +491,7 @@ final class SimulatedRun {
     if (run.isPrivate()) {
       statement.setBlinding(
           new Blinding(
-              StartModel.digest(mask, fold.parameters()),
+              StartModel.digest(mask, fold.weights().values()),
               Collections.nCopies(PARTNERS.size(), ByteBuffer.allocate(ENCAPSULATION_BYTES))));
     }
     if (run.statesCostIn(statement.getRound())) {

@@ -299,11 +299,20 @@ final class WorkerSimulation implements AutoCloseable {
   private void changeModel(Path file) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     int end = bytes.length - Long.BYTES;
-    bytes[end - Float.BYTES * run.checkpointValues(1) + 1]++;
+    bytes[firstValue(ByteBuffer.wrap(bytes)) + 1]++;
     Checksum checksum = new CRC32C();
     checksum.update(file.getFileName().toString().getBytes(StandardCharsets.UTF_8));
     checksum.update(bytes, 0, end);
     Files.write(file, ByteBuffer.wrap(bytes).putLong(end, checksum.getValue()).array());
+  }
+
+  /** Skips a stored model's state, its scores and the number of its values. */
+  private static int firstValue(ByteBuffer file) {
+    file.get(new byte[file.getInt()]);
+    for (int scores = file.getInt(); scores > 0; scores--) {
+      file.get(new byte[file.getInt()]);
+    }
+    return file.position() + Integer.BYTES;
   }
 
   private Entry mayWithhold(Entry e) {
@@ -513,7 +522,8 @@ final class WorkerSimulation implements AutoCloseable {
   private float[] model(int round, VerifiedModels store) throws InterruptedException {
     return Lineage.replay(log, run, round, Optional.empty(), Lineage.Updates.ALL, 1, store)
         .model()
-        .parameters();
+        .weights()
+        .dense();
   }
 
   private void checkThatRestartsWriteNothing() {

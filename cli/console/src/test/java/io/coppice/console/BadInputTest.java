@@ -86,7 +86,7 @@ class BadInputTest {
           --partition     | by:site         | --partition: There is no column site, because these data are not a table.
           --partition     | file:TMP/none   | --partition: There is no file TMP/none.
           --link          | 1mb             | --link: '1mb' is not a speed: write it like 512kbit, 1mbit or 1.5mbit.
-          --model lenet5 --link | 10kbit    | --link: A dense update takes up to 6:35; it must take less than agents.deadline and 15 minutes.
+          --model lenet5 --link | 10kbit    | --link: An update takes up to 6:35; it must take less than agents.deadline and 15 minutes.
           --model lenet5 --set | cost=file:TMP/free.json | --set: cost: Cost model file:TMP/free.json: a weight of layer fc1 takes 0.0 seconds; it must take more than 0.
           --set           | algorithm=histograms | algorithm is histograms, which trains no network; leave it out.
           --batch         | 61              | training.batch is 61; it must be at most the number of training images, 60.

@@ -3,6 +3,7 @@ package io.coppice.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -76,7 +77,7 @@ class WarmStartCommandTest {
     TrainingRun warm = plan.definition();
     TrainingRun cold =
         plan("privacy=false pruning.policy=prunefl model.network=lenet5").definition();
-    float[] weights = plan.parameters().get().orElseThrow();
+    Weights weights = plan.imported().get().orElseThrow();
 
     assertThat(MaskPolicy.of(warm).initialMask(TrainingPlan.of(warm, 0), weights))
         .isEqualTo(OnnxFile.read(file).mask())

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
@@ -43,7 +43,15 @@ class PredictionReportTest {
     parameters[0] = 1;
     Loss loss = data.target().isPresent() ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY;
     return new TrainedModel(
-        "any", 0, 0, network, loss, data, Mask.full(network.layout()), parameters, "", List.of());
+        "any",
+        0,
+        0,
+        network,
+        loss,
+        data,
+        Weights.full(network.layout(), parameters),
+        "",
+        List.of());
   }
 
   private PredictionReport of(TrainedModel model, String table) throws IOException {

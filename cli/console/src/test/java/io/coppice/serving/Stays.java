@@ -1,6 +1,6 @@
 package io.coppice.serving;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.engine.nn.Architecture;
@@ -35,9 +35,9 @@ public final class Stays {
     Architecture network = new Architecture("logistic", data.inputs(), 1, window, 2);
     float[] parameters = new float[network.layout().size()];
     System.arraycopy(weights, 0, parameters, 0, weights.length);
-    Mask mask = Mask.full(network.layout());
+    Weights model = Weights.full(network.layout(), parameters);
     Loss loss = Loss.SOFTMAX_CROSS_ENTROPY;
-    ModelCard.of(new TrainedModel(run, 0, 0, network, loss, data, mask, parameters, "", List.of()))
+    ModelCard.of(new TrainedModel(run, 0, 0, network, loss, data, model, "", List.of()))
         .write(file);
     return file;
   }

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.BasicAuthenticator;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.SimpleFileServer;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.console.CommandRun;
 import io.coppice.console.Coppice;
 import io.coppice.data.DataSpec;
@@ -99,7 +99,15 @@ class VideoPredictionTest {
     }
     Loss loss = data.target().isPresent() ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY;
     return new TrainedModel(
-        "any", 0, 0, network, loss, data, Mask.full(network.layout()), parameters, "", List.of());
+        "any",
+        0,
+        0,
+        network,
+        loss,
+        data,
+        Weights.full(network.layout(), parameters),
+        "",
+        List.of());
   }
 
   private Path ffmpeg(String options, String name) throws Exception {

@@ -46,8 +46,7 @@ final class OnnxVerifier extends ModelVerifier {
   @Override
   void take(RunModel model) {
     if (file.claim(OnnxFile.ROUND).equals(String.valueOf(model.round()))) {
-      models.addFirst(
-          new RunModel(model.round(), model.published(), model.mask(), model.parameters().clone()));
+      models.addFirst(model);
     }
   }
 

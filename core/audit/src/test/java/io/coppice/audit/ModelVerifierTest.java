@@ -124,12 +124,12 @@ class ModelVerifierTest {
     replay("fedavg-table");
     writeWith(OnnxFile.VERSION, "0.0.1");
     assertFails(Status.UNCHECKED, "Coppice '0.0.1'");
-    write(packed.adapted(packed.parameters()));
+    write(packed.adapted(packed.weights()));
     assertFails(Status.UNCHECKED, "personal model");
     float[] own = new float[Blend.architecture(exact.architecture()).layout().size()];
     write(
         exact.blended(
-            new Blend(new Blend.Weights(0, 0.5, 0.5), Optional.empty(), Optional.of(own), 0, 1)));
+            new Blend(new Blend.Shares(0, 0.5, 0.5), Optional.empty(), Optional.of(own), 0, 1)));
     assertFails(Status.UNCHECKED, "personal model");
 
     OnnxFile.write(packed, CoppiceVersion.read(), file, /* isBare= */ true);
@@ -149,7 +149,7 @@ class ModelVerifierTest {
     write(TrainedModels.of(run, initial, run.dataSpec(), ""));
     assertFails(Status.UNCHECKED, "only the initial weights");
 
-    RunModel skipped = new RunModel(0, initial.published(), initial.mask(), initial.parameters());
+    RunModel skipped = new RunModel(0, initial.published(), initial.weights());
     models.subList(1, models.size()).clear();
     models.add(skipped);
     write(TrainedModels.of(run, skipped, run.dataSpec(), ""));
@@ -175,10 +175,10 @@ class ModelVerifierTest {
   void savedWeightsMustBeThoseOfATrainedRound() throws Exception {
     replay("magnitude");
     RunModel last = models.getLast();
-    float[] saved = last.mask().appliedTo(last.parameters());
+    float[] saved = last.weights().dense();
     assertThat(verdict(saved, Map.of()).round()).isEqualTo(result.lastRound());
     assertThat(verdict(saved, Map.of("base", "00")).reason()).contains("frozen tensors differ");
-    assertThat(verdict(models.getFirst().parameters(), Map.of()).status())
+    assertThat(verdict(models.getFirst().weights().dense(), Map.of()).status())
         .isEqualTo(Status.UNCHECKED);
 
     saved[saved.length - 1] = Math.nextUp(saved[saved.length - 1]);

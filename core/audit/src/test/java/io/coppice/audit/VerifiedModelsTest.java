@@ -65,7 +65,7 @@ class VerifiedModelsTest {
   }
 
   private static void assertSame(Lineage.Replay actual, Lineage.Replay expected) {
-    assertThat(actual.model().parameters()).isEqualTo(expected.model().parameters());
+    assertThat(actual.model().weights()).isEqualTo(expected.model().weights());
     assertThat(actual.model().published()).isEqualTo(expected.model().published());
     assertThat(actual.scores()).isEqualTo(expected.scores());
     assertThat(actual.sum().orElse(null)).isEqualTo(expected.sum().orElse(null));
@@ -214,7 +214,12 @@ class VerifiedModelsTest {
     Lineage.Replay expected = replay(last, Updates.ALL);
     for (File file : files()) {
       byte[] bytes = Files.readAllBytes(file.toPath());
-      bytes[bytes.length - Long.BYTES - Float.BYTES * run.checkpointValues(1)] ^= 1;
+      bytes[
+              bytes.length
+                  - Long.BYTES
+                  - Float.BYTES
+                      * run.checkpointValues(1, expected.model().mask().activeParameters())] ^=
+          1;
       Files.write(file.toPath(), bytes);
     }
     assertSame(replay(last, Updates.ALL), expected);

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -120,8 +120,7 @@ class AgreedSchemaTest {
     return ClippedGradientSum.of(
             new LocalTrainer(run.architecture(), run.loss(), 1),
             rows,
-            run.initialParameters(),
-            Mask.full(run.layout()),
+            Weights.full(run.layout(), run.initialParameters()),
             CLIP)
         .numbers();
   }

@@ -3,6 +3,7 @@ package io.coppice.consent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.run.ImportedNetwork;
@@ -134,7 +135,7 @@ class FixedAnswersTest {
   void foreignWeightsNeedTheDigest() {
     allowsOpenRuns = true;
     TrainingPlan seeded = TrainingPlan.of(run, 0);
-    run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    run.setModel(ImportedNetwork.toLog(Weights.full(seeded.layout(), seeded.initialParameters())));
     String digits = digest().substring(0, 16);
     assertThat(refusal(run)).contains("a network of its own", "--definition " + digits);
 
@@ -163,7 +164,7 @@ class FixedAnswersTest {
   @Test
   void foreignWeightsNeedTheDigestWithNoiseToo() {
     TrainingPlan seeded = TrainingPlan.of(Partners.withNoise(run, 8), 0);
-    run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    run.setModel(ImportedNetwork.toLog(Weights.full(seeded.layout(), seeded.initialParameters())));
     assertThat(refusal(run))
         .startsWith("CONSENT")
         .contains("--definition " + digest().substring(0, 16));

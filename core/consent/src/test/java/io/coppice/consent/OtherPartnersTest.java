@@ -2,6 +2,7 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.Role;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
@@ -266,7 +267,7 @@ class OtherPartnersTest {
     TrainingPlan earlier = keptBy("c d", "b c d", 3, false);
     TrainingPlan seeded = keptBy("a b", "a b e", 3, false);
     TrainingRun next = seeded.definition();
-    next.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    next.setModel(ImportedNetwork.toLog(Weights.full(seeded.layout(), seeded.initialParameters())));
     next.getModel().setFrom(new EarlierRound("earlier", 0, ByteBuffer.allocate(32)));
     RunFacts verified =
         new RunFacts.Start(

@@ -2,7 +2,7 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.statistics.TableHistograms;
 import io.coppice.learning.training.LocalTrainer;
@@ -139,7 +139,7 @@ class PersonBudgetsTest {
           }
         };
     RunModel first =
-        new RunModel(-1, new MaskPublished(), Mask.full(run.layout()), run.initialParameters());
+        new RunModel(-1, new MaskPublished(), Weights.full(run.layout(), run.initialParameters()));
     try (ClientWork work = run.algorithm().client(run, "agent", data, device)) {
       long[] sum = work.compute(first, null).orElseThrow().values().longs();
       // A person adds to three histograms: of the column, of the label, and of people.

@@ -2,7 +2,7 @@ package io.coppice.consent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
@@ -404,8 +404,7 @@ class PreprocessingConsentTest {
     return ClippedGradientSum.of(
             new LocalTrainer(run.architecture(), run.loss(), 1),
             data,
-            run.initialParameters(),
-            Mask.full(run.layout()),
+            Weights.full(run.layout(), run.initialParameters()),
             1000)
         .numbers();
   }

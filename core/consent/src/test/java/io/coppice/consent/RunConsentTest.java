@@ -9,6 +9,7 @@ import static io.coppice.consent.RunConsent.Concern.WEIGHTS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Weights;
 import io.coppice.planner.Recipe;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.ImportedNetwork;
@@ -151,7 +152,8 @@ class RunConsentTest {
     clinic.home.rememberNoise(false);
     TrainingPlan seeded = clinic.run("own");
     TrainingRun crafted = TrainingRun.newBuilder(seeded.definition()).build();
-    crafted.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters()));
+    crafted.setModel(
+        ImportedNetwork.toLog(Weights.full(seeded.layout(), seeded.initialParameters())));
     TrainingPlan own = TrainingPlan.of(crafted, 0);
     assertThat(question(own)).contains(WEIGHTS);
     clinic.home.rememberTrust(true);
@@ -238,7 +240,9 @@ class RunConsentTest {
         noisy(
             "slow",
             run ->
-                run.setModel(ImportedNetwork.toLog(seeded.layout(), seeded.initialParameters())));
+                run.setModel(
+                    ImportedNetwork.toLog(
+                        Weights.full(seeded.layout(), seeded.initialParameters()))));
     assertThat(question(slow)).containsExactly(WEIGHTS);
     assertThat(clinic.home.lines(PartnerHome.BUDGET)).as("nothing is reserved").isEmpty();
     clinic.consent().rememberRun(slow, false);

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
@@ -421,6 +422,14 @@ public final class Dataset {
     return samples.areImages() || bytes > MAX_CACHED_BYTES
         ? this
         : with(new Samples.Cached(samples, sampleSize(), new ConcurrentHashMap<>()), labels);
+  }
+
+  /**
+   * Returns a copy of preprocessed data that calls a hook every few samples. The hook may wait or
+   * throw, and so it can stop any computation on these data.
+   */
+  public Dataset pausing(Runnable pause) {
+    return with(new Samples.Pausing(samples, pause, new AtomicInteger()), labels);
   }
 
   /** Returns a copy in which no model learns from a column. */

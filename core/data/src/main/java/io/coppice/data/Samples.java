@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 
@@ -271,6 +272,23 @@ public interface Samples {
       } else {
         System.arraycopy(values, 0, target, offset, size);
       }
+    }
+  }
+
+  /** A view that calls a hook before every 16th sample that is read. */
+  record Pausing(Samples source, Runnable pause, AtomicInteger reads) implements Derived {
+
+    @Override
+    public void copy(int sample, float[] target, int offset) {
+      if (reads.getAndIncrement() % 16 == 0) {
+        pause.run();
+      }
+      source.copy(sample, target, offset);
+    }
+
+    @Override
+    public boolean areImages() {
+      return source.areImages();
     }
   }
 

@@ -1,12 +1,8 @@
 package io.coppice.engine;
 
-import io.coppice.engine.kernels.SparseMatrix;
 import io.coppice.engine.nn.LayerSpec;
 
-/**
- * A fully connected layer. It is always dense if it has more inputs than {@link
- * SparseMatrix#MAX_COLUMNS}.
- */
+/** A fully connected layer. */
 final class LinearLayer extends WeightedLayer {
 
   private static final int LARGE_WEIGHTS = 1 << 16;
@@ -26,8 +22,7 @@ final class LinearLayer extends WeightedLayer {
 
   @Override
   boolean isSparse(KernelPolicy policy, double density) {
-    return in.shape().channels() <= SparseMatrix.MAX_COLUMNS
-        && policy.isSparse(density, crossoverShare());
+    return policy.isSparse(density, crossoverShare());
   }
 
   /**

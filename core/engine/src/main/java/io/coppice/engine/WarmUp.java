@@ -1,6 +1,6 @@
 package io.coppice.engine;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
@@ -95,7 +95,7 @@ public final class WarmUp {
   private static long nanos(Architecture tiny, Kernels kernels, KernelPolicy policy) {
     float[] values = InitialParameters.of(tiny, 0); // also serve as images and gradients
     Network network = Network.on(kernels, tiny.stack(), BATCH, policy, true);
-    network.load(values, Mask.full(tiny.layout()));
+    network.load(Weights.full(tiny.layout(), values));
     long start = CpuClock.nanos();
     network.forward(values, new float[BATCH * tiny.classes()]);
     network.train(values, 0, /* maxNorm= */ 1, Collect.GRADIENTS);

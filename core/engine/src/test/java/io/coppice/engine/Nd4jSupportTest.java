@@ -3,7 +3,7 @@ package io.coppice.engine;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import java.io.File;
@@ -111,7 +111,7 @@ class Nd4jSupportTest {
       for (int run = 0; run < Integer.parseInt(args[1]); run++) {
         Network network =
             Network.forTraining(architecture.stack(), 64, KernelPolicy.of(architecture.stack()));
-        network.load(values, Mask.full(architecture.layout()));
+        network.load(Weights.full(architecture.layout(), values));
         network.forward(values, new float[64 * 10]);
         network.train(values, 0.01f, Collect.GRADIENTS);
         IO.println("MB " + (Pointer.physicalBytes() >> 20));

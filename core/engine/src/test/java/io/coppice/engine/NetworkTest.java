@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.kernels.GradientTarget;
 import io.coppice.engine.kernels.Kernels;
 import io.coppice.engine.nn.ActivationFunction;
@@ -96,6 +97,45 @@ class NetworkTest {
     Random random = new Random(1);
     check(stack, 5, random, () -> random.nextInt(3) - 1, new double[] {0.9});
     check(stack, 1, random, () -> random.nextInt(3) - 1, new double[] {0.9});
+  }
+
+  /** Its column indexes exceed two bytes. Each batch size takes other sparse kernels. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 4, 12, 20, 48})
+  void sparseLinearLayerMayHaveAnyNumberOfInputs(int batch) {
+    LayerStack stack =
+        new LayerStack(
+            new Shape(1, 1, 70_000),
+            List.of(
+                convolution("a", 1, 1, 1, 0, false),
+                new LayerSpec.Flatten(),
+                new LayerSpec.Linear("b", 2, KaimingUniform.DEFAULT)));
+    Random random = new Random(batch);
+    Mask mask = randomMask(stack, random, 0.001);
+    DoubleSupplier values = () -> 1 + random.nextInt(2);
+    Weights model = new Weights(mask, draw(values, mask.activeParameters()));
+    float[] images = draw(values, batch * stack.input().size());
+    float[] logitGradient = draw(values, batch * 2);
+    ReferenceNetwork reference = new ReferenceNetwork(stack, model.dense());
+    double[] logits = reference.forward(doubles(images));
+    double[] gradient = reference.backward(doubles(logitGradient));
+    float[] factors = factors(mask);
+    Arrays.setAll(gradient, i -> gradient[i] * factors[i]);
+
+    for (Kernels kernels : KERNELS) {
+      for (boolean training : new boolean[] {false, true}) {
+        Network network = Network.on(kernels, stack, batch, KernelPolicy.DEFAULT, training);
+        network.load(model);
+        assertThat(network.choices()).extracting(Network.LayerChoice::sparse).containsOnly(true);
+        float[] actual = new float[logits.length];
+        network.forward(images, actual);
+        assertClose("logits", actual, logits);
+        if (training) {
+          network.train(logitGradient, -1, Collect.NOTHING);
+          assertClose("gradient", model.with(network.activeDelta(model)).dense(), gradient);
+        }
+      }
+    }
   }
 
   /** The second convolution writes whole vectors, but the first needs zeros after each row. */
@@ -425,11 +465,11 @@ class NetworkTest {
       }
     }
     Mask mask = randomMask(stack, random, densities);
-    float[] factors = mask.factors();
+    float[] factors = factors(mask);
     float[] images = draw(values, batch * stack.input().size());
     float[] logitGradient = draw(values, batch * stack.output().size());
-    float[] used = parameters.clone();
-    mask.zeroPruned(used);
+    Weights model = Weights.ofDense(mask, parameters);
+    float[] used = model.dense();
     ReferenceNetwork reference = new ReferenceNetwork(stack, used);
     double[] logits = reference.forward(doubles(images));
     double[] gradient = reference.backward(doubles(logitGradient));
@@ -452,15 +492,14 @@ class NetworkTest {
             String by = kernels.description() + ", " + policy;
             Network network = Network.on(kernels, stack, batch, policy, true);
             float[] actual = new float[logits.length];
-            network.load(parameters, mask);
+            network.load(model);
             network.forward(images, actual);
             assertClose(by + ", logits", actual, logits);
             float[] actualGradient = new float[gradient.length];
             network.train(logitGradient, 0, Collect.GRADIENTS);
             network.addGradients(new GradientTarget(actualGradient, false, 1));
             assertClose(by + ", gradient", actualGradient, gradient);
-            float[] unmoved = used.clone();
-            network.store(unmoved);
+            float[] unmoved = network.weights().dense();
             for (ParameterTensor tensor : stack.layout().tensors()) {
               if (tensor.role().learned()) {
                 assertThat(Arrays.copyOfRange(unmoved, tensor.offset(), tensor.end()))
@@ -474,17 +513,16 @@ class NetworkTest {
             network.train(logitGradient, 0, Collect.ACTIVE_SQUARES);
             float[] ofActive = new float[gradient.length];
             network.addGradients(new GradientTarget(ofActive, false, 1));
-            mask.zeroPruned(ofActive);
+            ofActive = Weights.ofDense(mask, ofActive).dense();
             assertClose(by + ", squares of active parameters", ofActive, activeSquares);
 
-            network.load(parameters, mask);
+            network.load(model);
             network.forward(images, actual);
             network.train(logitGradient, 0.5f, Collect.GRADIENTS);
             float[] squares = new float[gradient.length];
             network.addGradients(new GradientTarget(squares, true, 2));
             assertClose(by + ", squared sums", squares, expectedSquares);
-            float[] end = used.clone();
-            network.store(end);
+            float[] end = network.weights().dense();
             assertClose(by + ", parameters after the step", end, expectedEnd);
 
             float[] nothing = new float[gradient.length];
@@ -493,14 +531,14 @@ class NetworkTest {
 
             // Clipping to a quarter undoes a fourfold rate, and a high limit changes nothing.
             for (double limit : new double[] {0.25, 2}) {
-              network.load(parameters, mask);
+              network.load(model);
               network.forward(images, actual);
               network.train(logitGradient, limit < 1 ? 2 : 0.5f, limit * norm, Collect.NOTHING);
-              network.store(end);
+              end = network.weights().dense();
               assertClose(by + ", step clipped to " + limit, end, expectedEnd);
             }
 
-            network.load(parameters, mask);
+            network.load(model);
             network.forward(images, actual);
             network.train(logitGradient, 0, Collect.GRADIENTS);
             network.forward(images, actual);
@@ -510,7 +548,7 @@ class NetworkTest {
             assertClose(by + ", sums", sums, expectedSums);
             network = Network.on(kernels, stack, batch, policy, false);
             actual = new float[logits.length];
-            network.load(parameters, mask);
+            network.load(model);
             network.forward(images, actual);
             assertClose(by + ", inference", actual, inferred);
           }
@@ -536,23 +574,17 @@ class NetworkTest {
       float[] model = InitialParameters.of(architecture, 3);
       for (double density : new double[] {1, 0.3, 0.7, 0.05, 0, 1, 0.4}) {
         Mask mask = randomMask(stack, random, density);
-        float[] factors = mask.factors();
+        float[] factors = factors(mask);
         // An interrupted round leaves nothing behind.
-        network.load(model, mask);
+        Weights given = Weights.ofDense(mask, model);
+        network.load(given);
         network.forward(draw(random::nextGaussian, batch * 144), new float[batch * 3]);
         network.train(draw(random::nextGaussian, batch * 3), 0.1f, Collect.GRADIENTS);
 
-        // The values of pruned parameters do not matter.
-        float[] given = model.clone();
-        float[] used = model.clone();
-        mask.zeroPruned(used);
-        for (int i = 0; i < given.length; i++) {
-          given[i] = factors[i] == 0 ? Float.NaN : given[i];
-        }
         boolean summing = random.nextBoolean();
-        double[] expected = doubles(used);
+        double[] expected = doubles(given.dense());
         double[] sums = new double[expected.length];
-        network.load(given, mask);
+        network.load(given);
         for (int step = 0; step < 3; step++) {
           float[] images = draw(random::nextGaussian, batch * 144);
           float[] logitGradient = draw(() -> 0.01 * random.nextGaussian(), batch * 3);
@@ -567,8 +599,7 @@ class NetworkTest {
             expected[i] -= 0.1 * gradient[i] * factors[i];
           }
         }
-        float[] end = used.clone();
-        network.store(end);
+        float[] end = network.weights().dense();
         assertClose("parameters at density " + density, end, expected);
         boolean squared = random.nextBoolean();
         float[] summed = new float[sums.length];
@@ -577,7 +608,10 @@ class NetworkTest {
             "gradients at density " + density,
             summed,
             Arrays.stream(sums).map(g -> summing ? 2 * (squared ? g * g : g) : 0).toArray());
-        mask.scatterAdd(network.activeDelta(model), model);
+        float[] delta = given.with(network.activeDelta(given)).dense();
+        for (int i = 0; i < model.length; i++) {
+          model[i] += delta[i];
+        }
       }
     }
   }
@@ -600,13 +634,13 @@ class NetworkTest {
     float[] parameters = InitialParameters.of(architecture, 3);
     float[] images = draw(new Random(1)::nextGaussian, 3 * 36 * 36);
     Mask mask = randomMask(architecture.stack(), new Random(2), DENSITIES_WITH_VARIANCE);
-    float[] used = parameters.clone();
-    mask.zeroPruned(used);
+    Weights model = Weights.ofDense(mask, parameters);
+    float[] used = model.dense();
     double[] expected = new ReferenceNetwork(architecture.stack(), used).infer(doubles(images));
     for (KernelPolicy policy : List.of(KernelPolicy.DEFAULT, KernelPolicy.DENSE)) {
       float[] logits = new float[30];
       Network network = Network.forInference(architecture.stack(), 3, policy);
-      network.load(parameters, mask);
+      network.load(model);
       network.forward(images, logits);
       assertClose("logits", logits, expected);
     }
@@ -615,36 +649,31 @@ class NetworkTest {
   @Test
   void newMaskChangesHowLayersCompute() {
     Architecture architecture = new Architecture("mlp", 1, 6, 6, 3);
-    float[] parameters = InitialParameters.of(architecture, 3);
+    Weights full = Weights.full(architecture.layout(), InitialParameters.of(architecture, 3));
     KernelPolicy policy = new KernelPolicy(0.5);
     Network network = Network.forTraining(architecture.stack(), 2, policy);
-    network.load(parameters, Mask.full(architecture.layout()));
+    network.load(full);
     assertThat(network.choices()).extracting(Network.LayerChoice::sparse).containsOnly(false);
-    network.load(parameters, randomMask(architecture.stack(), new Random(1), 0.3));
+    network.load(full.under(randomMask(architecture.stack(), new Random(1), 0.3)));
     assertThat(network.choices())
         .extracting(Network.LayerChoice::layer, Network.LayerChoice::sparse)
         .containsExactly(tuple("fc1", true), tuple("fc2", true), tuple("fc3", true));
-    network.load(parameters, Mask.full(architecture.layout()));
-    float[] stored = new float[parameters.length];
-    network.store(stored);
-    assertThat(stored).isEqualTo(parameters);
+    network.load(full);
+    assertThat(network.weights()).isEqualTo(full);
   }
 
   @Test
-  void doesNotStorePrunedParameters() {
+  void returnsTheModelThatWasLoaded() {
     Architecture architecture = new Architecture("lenet5", 1, 12, 12, 3);
-    float[] parameters = InitialParameters.of(architecture, 3);
     Mask mask = randomMask(architecture.stack(), new Random(5), 0.6);
+    Weights model = Weights.ofDense(mask, InitialParameters.of(architecture, 3));
     for (KernelPolicy policy : List.of(KernelPolicy.SPARSE, KernelPolicy.DENSE)) {
-      float[] stored = new float[parameters.length];
-      Arrays.fill(stored, 7);
       Network network = Network.forInference(architecture.stack(), 1, policy);
-      network.load(parameters, mask);
-      network.store(stored);
-      float[] factors = mask.factors();
-      for (int i = 0; i < stored.length; i++) {
-        assertThat(stored[i]).isEqualTo(factors[i] == 0 ? 7 : parameters[i]);
-      }
+      network.load(model);
+      assertThat(network.weights()).isEqualTo(model);
+      assertThat(network.activeDelta(model)).containsOnly(0);
+      assertThatThrownBy(() -> network.store(model.under(Mask.full(mask.layout()))))
+          .hasMessage("The network has another mask.");
     }
   }
 
@@ -654,8 +683,9 @@ class NetworkTest {
     assertThatThrownBy(() -> Network.forTraining(stack, 0, KernelPolicy.DEFAULT))
         .hasMessage("A batch needs at least 1 sample, not 0.");
     Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
-    assertThatThrownBy(() -> network.load(new float[3], Mask.full(stack.layout())))
-        .hasMessageContaining("parameters, not 3.");
+    Mask foreign = Mask.full(new Architecture("mlp", 1, 6, 6, 4).layout());
+    assertThatThrownBy(() -> network.load(Weights.zeros(foreign)))
+        .hasMessage("The weights belong to another network.");
     assertThatThrownBy(() -> network.train(new float[3], 1, Collect.NOTHING))
         .hasMessage("This network is for inference only.");
     assertThatThrownBy(() -> network.addGradients(new GradientTarget(new float[3], false, 1)))
@@ -674,6 +704,11 @@ class NetworkTest {
       layers.add(bits);
     }
     return Mask.of(stack.layout(), layers);
+  }
+
+  /** 1 for every active parameter and 0 for every pruned one, in layout order. */
+  private static float[] factors(Mask mask) {
+    return new Weights(mask, draw(() -> 1, mask.activeParameters())).dense();
   }
 
   private static float[] draw(DoubleSupplier source, int size) {

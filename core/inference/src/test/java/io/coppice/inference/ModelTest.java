@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -69,8 +69,8 @@ class ModelTest {
         COLOURED,
         Loss.SOFTMAX_CROSS_ENTROPY,
         data,
-        RandomMask.of(COLOURED.layout(), 0.3, 5),
-        InitialParameters.of(COLOURED, 4),
+        Weights.ofDense(
+            RandomMask.of(COLOURED.layout(), 0.3, 5), InitialParameters.of(COLOURED, 4)),
         "",
         List.of());
   }
@@ -104,7 +104,7 @@ class ModelTest {
         Datasets.open(directory.resolve("data"), Split.TEST)
             .preprocess(read.data(), COLOURED.stack().input());
     try (Model saved = Model.open(file)) {
-      Predictor predictor = new Predictor(COLOURED, read.loss(), read.parameters(), read.mask(), 3);
+      Predictor predictor = new Predictor(COLOURED, read.loss(), read.weights(), 3);
       predictor.read(data, 0, 3);
       predictor.compute();
       for (int i = 0; i < data.size(); i++) {
@@ -183,8 +183,7 @@ class ModelTest {
             network,
             loss,
             data,
-            Mask.full(network.layout()),
-            InitialParameters.of(network, 4),
+            Weights.full(network.layout(), InitialParameters.of(network, 4)),
             "",
             List.of()),
         PhotoChecks.NONE);

@@ -3,7 +3,7 @@ package io.coppice.inference;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
@@ -33,39 +33,32 @@ import org.junit.jupiter.api.io.TempDir;
 class PhotoChecksTest {
 
   private static final Architecture NETWORK = Gratings.network(2);
-  private static final Mask FULL = Mask.full(NETWORK.layout());
   private static final Dataset TRAIN = Gratings.images(400, 2, 1);
   private static final Dataset NEW = Gratings.images(400, 4, 2);
 
   @TempDir private Path directory;
   private Path file;
 
-  private static TrainedModel model(float[] parameters) {
+  private static Weights random() {
+    return Weights.full(NETWORK.layout(), InitialParameters.of(NETWORK, 1));
+  }
+
+  private static TrainedModel model(Weights weights) {
     DataSpec data = DataSpec.numbered(2).scaledBy(new PixelScaling(List.of(0.5), List.of(0.5)));
     return new TrainedModel(
-        "stripes",
-        0,
-        0,
-        NETWORK,
-        Loss.SOFTMAX_CROSS_ENTROPY,
-        data,
-        FULL,
-        parameters,
-        "",
-        List.of());
+        "stripes", 0, 0, NETWORK, Loss.SOFTMAX_CROSS_ENTROPY, data, weights, "", List.of());
   }
 
   @BeforeEach
   void train() throws IOException {
     LinearDiscriminant head = new LinearDiscriminant(NETWORK.stack());
-    float[] random = InitialParameters.of(NETWORK, 1);
-    double[] sums = head.sums(TRAIN, random, FULL);
-    float[] solved = head.solve(sums, random, FULL);
+    double[] sums = head.sums(TRAIN, random());
+    Weights solved = head.solve(sums, random());
     file = directory.resolve("model.onnx");
     OnnxFile.write(model(solved), "test", file);
     Files.write(
         NoveltyDetector.beside(file),
-        head.known(sums, solved).limitedBy(TRAIN, false, NETWORK.stack(), solved, FULL).toJson());
+        head.known(sums, solved).limitedBy(TRAIN, false, NETWORK.stack(), solved).toJson());
     Files.writeString(
         Path.of(file + ".card.json"),
         "{\"run\": \"stripes\", \"brightness\": "
@@ -120,7 +113,7 @@ class PhotoChecksTest {
 
   @Test
   void theFileOfAnotherModelOrADamagedOneIsRefused() throws IOException {
-    OnnxFile.write(model(InitialParameters.of(NETWORK, 1)), "test", file);
+    OnnxFile.write(model(random()), "test", file);
     assertThatThrownBy(() -> Model.open(file)).hasMessageContaining("belongs to another model");
 
     Files.writeString(NoveltyDetector.beside(file), "{\"limit\": 1}");

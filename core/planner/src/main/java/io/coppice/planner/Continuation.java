@@ -44,6 +44,7 @@ import static io.coppice.run.settings.Settings.VALIDATION_ROUNDS;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.Architecture;
@@ -60,6 +61,7 @@ import io.coppice.run.view.Assessment;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.EarlierRound;
+import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -400,8 +402,8 @@ public final class Continuation {
   }
 
   /**
-   * Inherits network and preprocessing, and adds any new classes. The weights are placeholder
-   * zeros.
+   * Inherits network and preprocessing, and adds any new classes. The weights are only a
+   * placeholder until the run starts.
    */
   private static void inheritNetwork(RunDraft draft, Facts.Previous previous) {
     TrainingPlan earlier = previous.source();
@@ -420,9 +422,11 @@ public final class Continuation {
     int outputs = spec.outputs();
     draft.propose(spec.areNumbered() && !earlier.hasLayers() ? spec.with(List.of(), shares) : spec);
     draft.choose(CLASSES, outputs, "those of the earlier run, and any new ones");
-    draft.startFrom(
+    ModelDefinition network =
         ContinuedModel.toLog(
-            earlier, previous.link(), outputs, layout -> new float[layout.size()]));
+            earlier, previous.link(), outputs, layout -> Weights.zeros(Mask.empty(layout)));
+    network.getTensors().forEach(tensor -> tensor.setPruned(0)); // its empty mask is a placeholder
+    draft.startFrom(network);
     if (TableDefaults.continues(draft)) {
       TableDefaults.continuing(draft, outputs);
     }

@@ -6,7 +6,7 @@ import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.START_DENSITY;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Notation;
 import io.coppice.pruning.SparseStart;
@@ -129,13 +129,12 @@ final class DensityDefaults {
   /** Readers prune weights from the seed themselves, but those of a file must travel sparse. */
   private static void pruneFile(RunDraft draft, InitialWeights weights, double present) {
     TrainingRun run = new DefinitionBuilder(draft).build();
-    ParameterLayout layout = ImportedNetwork.layout(run.getModel());
-    float[] dense = draft.parameters().orElseThrow();
+    Weights initial = draft.weights().orElseThrow();
     double density = ImportedNetwork.density(run);
-    draft.replaceParameters(
+    draft.replaceWeights(
         weights == InitialWeights.TRAINED
-            ? SparseStart.pruned(layout, dense, density)
-            : SparseStart.rescaled(layout, dense, density));
+            ? SparseStart.pruned(initial, density)
+            : SparseStart.rescaled(initial, density));
     if (weights == InitialWeights.TRAINED && density < present) {
       draft.tell(
           Diagnostic.warning(

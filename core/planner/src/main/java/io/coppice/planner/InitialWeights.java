@@ -2,7 +2,7 @@ package io.coppice.planner;
 
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
-import io.coppice.run.ImportedNetwork;
+import io.coppice.common.model.Weights;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
@@ -36,7 +36,8 @@ enum InitialWeights {
         || FineTuning.isExported(run)) {
       return TRAINED;
     }
-    return of(ImportedNetwork.layout(model), draft.parameters().orElseThrow());
+    Weights initial = draft.weights().orElseThrow();
+    return of(initial.layout(), initial.mask().density() == 1 ? initial.values() : initial.dense());
   }
 
   static InitialWeights of(ParameterLayout layout, float[] values) {

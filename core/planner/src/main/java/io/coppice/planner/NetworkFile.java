@@ -4,7 +4,9 @@ import static io.coppice.run.settings.Settings.FILE;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.ActivationFunction;
@@ -116,7 +118,7 @@ final class NetworkFile {
     path(draft.given())
         .map(_ -> new DefinitionBuilder(draft).before(Settings.NETWORK).getModel())
         .flatMap(ImportedNetwork::layers)
-        .flatMap(network -> VanishingSignal.in(network.stack(), draft.parameters().orElseThrow()))
+        .flatMap(network -> VanishingSignal.in(network.stack(), draft.weights().orElseThrow()))
         .ifPresent(draft::tell);
   }
 
@@ -144,13 +146,14 @@ final class NetworkFile {
               "%s counts as pruned, so the run starts at density %s. Its zeros stay zero, unless the pruning policy regrows them. If they are to learn, replace them by 1e-12.",
               file.get().getFileName(), Figures.decimals(density, 4)));
     }
-    float[] parameters = draft.parameters().orElseThrow();
+    Weights initial = draft.weights().orElseThrow();
     List<String> withZeros = new ArrayList<>();
     long zeros = 0;
     for (ParameterTensor weight : ImportedNetwork.layout(run.getModel()).prunable()) {
+      Mask.Span span = initial.mask().span(weight);
       long found =
-          IntStream.range(weight.offset(), weight.end())
-              .filter(i -> parameters[i] == Growth.ACTIVE_ZERO)
+          IntStream.range(span.from(), span.to())
+              .filter(i -> initial.values()[i] == Growth.ACTIVE_ZERO)
               .count();
       zeros += found;
       if (found > 0) {

@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.EPSILON;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Setting;
@@ -27,7 +28,7 @@ import java.util.function.Supplier;
  * @param reasons an explanation for each setting that has a value
  * @param diagnostics notes and warnings for the user
  * @param pruningHint says what a size would save, if the user has given none
- * @param parameters reads the initial weights of an imported network, as one flat array
+ * @param imported reads the initial weights of an imported network
  */
 public record Plan(
     TrainingRun definition,
@@ -35,7 +36,7 @@ public record Plan(
     List<Reason> reasons,
     List<Diagnostic> diagnostics,
     Optional<String> pruningHint,
-    Supplier<Optional<float[]>> parameters) {
+    Supplier<Optional<Weights>> imported) {
 
   /** Where a value comes from, in the order of precedence. */
   public enum Origin {
@@ -61,7 +62,7 @@ public record Plan(
    * @param run the result of {@link #named}
    */
   public IntFunction<List<CheckpointShard>> weights(TrainingRun run) {
-    Optional<float[]> initial = parameters.get();
+    Optional<Weights> initial = imported.get();
     return partitions ->
         initial
             .map(values -> InitialModel.toLog(TrainingPlan.of(run, 0), values, partitions))

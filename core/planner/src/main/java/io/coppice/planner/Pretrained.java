@@ -7,6 +7,7 @@ import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.NETWORK;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.ImageFit;
@@ -52,11 +53,11 @@ final class Pretrained {
         .ifPresent(draft::tell);
   }
 
-  /** Returns the initial weights of an imported network, as one flat array. */
-  static Optional<float[]> parameters(RunDraft draft) {
+  /** Returns the initial weights of an imported network. */
+  static Optional<Weights> weights(RunDraft draft) {
     return hasNewHead(draft)
-        ? Optional.of(ModelFile.parameters(network(draft)))
-        : draft.get(FILE).map(ModelFile::parameters);
+        ? Optional.of(ModelFile.weights(network(draft)))
+        : draft.get(FILE).map(ModelFile::weights);
   }
 
   /** Whether a pretrained network gets a new head. Downloads nothing. */

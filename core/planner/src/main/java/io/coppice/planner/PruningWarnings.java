@@ -10,6 +10,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.data.Notation;
+import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
@@ -61,6 +62,22 @@ public final class PruningWarnings {
         .filter(setting -> !policy.uses(setting) && draft.isChanged(setting, run))
         .map(setting -> new DefinitionBuilder(draft).unused(setting, policy.name()))
         .map(sentence -> Diagnostic.warning("unused-setting", "%s", sentence));
+  }
+
+  /** Warns if a run starts sparse, but partners must build the dense network to store its model. */
+  static Optional<Diagnostic> aboutOldOperatorSet(TrainingRun definition) {
+    TrainingPlan run = TrainingPlan.of(definition, 0);
+    if (!run.startsSparse()
+        || definition.getModel() == null
+        || !run.hasLayers()
+        || run.architecture().onnx() == null
+        || OnnxNetwork.of(run.architecture().onnx()).canOmitZeros()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Diagnostic.warning(
+            "old-operator-set",
+            "The ONNX file's operator set is older than 11, so the model's file must store every pruned weight. Partners then need more memory than estimated. Export the network with operator set 11 or later."));
   }
 
   /** Says that frozen tensors stay whole; empty if the run has none, or prunes nothing. */

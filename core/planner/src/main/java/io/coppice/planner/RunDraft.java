@@ -17,6 +17,7 @@ import static io.coppice.run.settings.Settings.SHARD_VALUES;
 import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
@@ -70,7 +71,7 @@ final class RunDraft {
   private Overrides given;
   private DataSpec proposed = DataSpec.ofClasses(List.of());
   private Optional<ModelDefinition> model = Optional.empty();
-  private Optional<float[]> parameters = Optional.empty();
+  private Optional<Weights> weights = Optional.empty();
   private Optional<RunDraft> statistics = Optional.empty();
 
   RunDraft(Overrides given, Facts facts) {
@@ -192,17 +193,16 @@ final class RunDraft {
     model = Optional.ofNullable(network);
   }
 
-  /** The initial weights of a network from a file, in layout order. Do not change them. */
-  Optional<float[]> parameters() {
-    parameters = parameters.or(() -> Pretrained.parameters(this));
-    return parameters;
+  /** The initial weights of a network from a file. Do not change them. */
+  Optional<Weights> weights() {
+    weights = weights.or(() -> Pretrained.weights(this));
+    return weights;
   }
 
   /** Replaces the weights of the file, and their digests in the definition. */
-  void replaceParameters(float[] others) {
-    ModelDefinition network = model.orElseThrow();
-    network.setTensors(ImportedNetwork.toLog(ImportedNetwork.layout(network), others).getTensors());
-    parameters = Optional.of(others);
+  void replaceWeights(Weights others) {
+    model.orElseThrow().setTensors(ImportedNetwork.toLog(others).getTensors());
+    weights = Optional.of(others);
   }
 
   /** Sets the default preprocessing. The user's {@code data.*} settings override parts of it. */

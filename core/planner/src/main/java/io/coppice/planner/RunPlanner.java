@@ -64,6 +64,7 @@ public final class RunPlanner {
     CoalitionDefaults.explainQuorum(draft, TrainingPlan.of(run, 0));
     PruningWarnings.aboutWholeTensors(run).ifPresent(draft::tell);
     PruningWarnings.aboutFrozenTensors(run).ifPresent(draft::tell);
+    PruningWarnings.aboutOldOperatorSet(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
@@ -86,7 +87,7 @@ public final class RunPlanner {
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
         PolicyChoice.hint(draft, run),
-        draft::parameters);
+        draft::weights);
   }
 
   private static void choosePrivacy(RunDraft draft) {

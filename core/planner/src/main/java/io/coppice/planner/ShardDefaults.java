@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static io.coppice.run.settings.Settings.SHARD_VALUES;
 
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.Privacy;
 import java.util.Objects;
 
@@ -37,7 +38,7 @@ final class ShardDefaults {
 
   private static final int SHARDS_PER_KEEPER = 3;
 
-  /** Initial weights and checkpoints are cut alike, even if the updates are sparse. */
+  /** Limits the shards of the early rounds and checkpoints, which may be far less sparse. */
   private static final int MAX_SHARDS_OF_MODEL = 128;
 
   private ShardDefaults() {}
@@ -74,7 +75,9 @@ final class ShardDefaults {
         Objects.requireNonNullElse(run.definition().getPruning().getTargetDensity(), 1.0);
     int active = (int) (density * size);
     int shards = Math.min(active / MIN_VALUES, SHARDS_PER_KEEPER * run.keepers().size());
-    return Math.max(valuesOf(active, shards), valuesOf(size, MAX_SHARDS_OF_MODEL));
+    return Math.max(
+        valuesOf(active, shards),
+        valuesOf(MaskPolicy.mostActiveParameters(run), MAX_SHARDS_OF_MODEL));
   }
 
   /** The values per shard that cut a vector into so many; no limit for fewer than two. */

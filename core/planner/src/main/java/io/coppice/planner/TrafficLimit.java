@@ -167,14 +167,13 @@ final class TrafficLimit {
       TrainingPlan statistics = TrainingPlan.of(new DefinitionBuilder(first).build(), 0);
       bytes += member.apply(RunCosts.most(statistics), statistics).total();
     }
-    // The forecast assumes a sparse checkpoint of the earlier run, but most policies leave a dense
-    // one.
+    // The forecast assumes a sparse checkpoint of the earlier run, but prunefl leaves a dense one.
     bytes +=
         draft
             .facts()
             .previous()
             .map(Facts.Previous::source)
-            .filter(earlier -> !earlier.startsSparse() && !earlier.prunesNothing())
+            .filter(TrainingPlan::keepsPrunedValues)
             .map(earlier -> RoundTraffic.modelBytes(earlier, 1))
             .orElse(0.0);
     return bytes;

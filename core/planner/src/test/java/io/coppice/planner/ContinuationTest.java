@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
@@ -46,7 +47,7 @@ class ContinuationTest {
   private static final EarlierRound FROM = new EarlierRound("draft", 0, ByteBuffer.allocate(32));
 
   private TrainingPlan run;
-  private float[] parameters;
+  private Weights weights;
   private Mask mask;
 
   private static Overrides draft(String settings) {
@@ -57,19 +58,19 @@ class ContinuationTest {
 
   private TrainingRun first(String settings) {
     run = TrainingPlan.of(draft(settings).complete().build(), 0);
-    parameters = new float[run.layout().size()];
     mask = Mask.full(run.layout());
+    weights = Weights.zeros(mask);
     return run.definition();
   }
 
   private TrainingRun next(String settings, String... classes) {
     TrainingRun next = Plans.define(draft(settings), Plans.after(run, mask, List.of(classes)));
-    parameters = ContinuedModel.parameters(run, new RunModel(0, null, mask, parameters), next);
+    weights = ContinuedModel.weights(run, new RunModel(0, null, weights.under(mask)), next);
     next.setModel(
-        ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> parameters));
+        ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> weights));
     assertThat(DefinitionValidator.fault(next)).isEmpty();
     run = TrainingPlan.of(next, 0);
-    mask = MaskPolicy.named(next.getPruning().getPolicy()).initialMask(run, parameters);
+    mask = MaskPolicy.named(next.getPruning().getPolicy()).initialMask(run, weights);
     return next;
   }
 
@@ -210,7 +211,7 @@ class ContinuationTest {
     assertThat(mask.keptPerLayer())
         .containsExactly(3 * 25, 8 * 3 * 25, 37 * 8 * 25, 27 * 37, 3 * 27);
     assertThat(targetCost()).isBetween(cost - 0.01, cost + 0.01);
-    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("f4556e90a74dde6a");
+    assertThat(Digests.hex(ContentDigest.of(next.getModel()))).startsWith("545d254bace568f8");
   }
 
   @Test

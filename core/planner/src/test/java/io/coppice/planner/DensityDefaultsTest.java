@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
+import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TestRecords;
@@ -16,10 +18,12 @@ import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.PruningPolicy;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -65,18 +69,32 @@ class DensityDefaultsTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"10, true", "11, false"})
+  void warnsIfTheOperatorSetCannotLeaveOutPrunedWeights(
+      int operatorSet, boolean warns, @TempDir Path directory) throws IOException {
+    byte[] original =
+        Files.readAllBytes(Path.of("../learning/src/test/resources/onnx/mlp_table.onnx"));
+    ModelProto.Builder model = ModelProto.parseFrom(original).toBuilder();
+    model.getOpsetImportBuilder(0).setVersion(operatorSet);
+    Path file = Files.write(directory.resolve("old.onnx"), model.build().toByteArray());
+
+    Plan plan = plan("rounds=8 pruning.policy=probe model.file=" + file);
+    assertThat(plan.diagnostics().toString().contains("operator set 11 or later")).isEqualTo(warns);
+  }
+
+  @ParameterizedTest
   @CsvSource({"untrained.npz, 0.1, true", "trained.npz, 0.3, false"})
   void aFileIsPrunedBeforeItsDigestsAreTaken(String file, double density, boolean isRescaled) {
     Plan plan = plan(FILE + file + " pruning.policy=probe pruning.density=0.3");
     TrainingPlan run = TrainingPlan.of(plan.definition(), 0);
-    float[] dense = ModelFile.parameters(Path.of("src/test/resources", file));
-    float[] sparse = plan.parameters().get().orElseThrow();
-    Mask mask = Mask.ofNonZero(run.layout(), sparse);
+    Weights dense = ModelFile.weights(Path.of("src/test/resources", file));
+    Weights sparse = plan.imported().get().orElseThrow();
+    Mask mask = sparse.mask();
 
     assertThat(ImportedNetwork.changed(run, sparse)).isEmpty();
     assertThat(run.layout().prunable()).extracting(ParameterTensor::layer).containsExactly("fc");
     assertThat(mask.density()).isEqualTo(density);
-    assertThat(Arrays.equals(sparse, mask.appliedTo(dense))).isEqualTo(!isRescaled);
+    assertThat(sparse.equals(dense.under(mask))).isEqualTo(!isRescaled);
   }
 
   @Test

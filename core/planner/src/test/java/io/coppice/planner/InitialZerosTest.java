@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import java.io.IOException;
@@ -42,11 +43,9 @@ class InitialZerosTest {
     Plan plan = RunPlanner.plan(given, Facts.of(Purpose.EXPERIMENT));
 
     TrainingPlan run = TrainingPlan.of(plan.definition(), 0);
-    float[] initial = plan.parameters().get().orElseThrow();
+    Weights initial = plan.imported().get().orElseThrow();
     assertThat(ImportedNetwork.changed(run, initial)).isEmpty();
-    assertThat(ImportedNetwork.mask(run, initial).density())
-        .as(story)
-        .isBetween(density, density + 1e-4);
+    assertThat(initial.mask().density()).as(story).isBetween(density, density + 1e-4);
     List<String> notes =
         plan.diagnostics().stream().map(Diagnostic::text).filter(t -> t.contains("zero")).toList();
     assertThat(notes).hasSize(note == null ? 0 : 1).allMatch(text -> text.contains(note));

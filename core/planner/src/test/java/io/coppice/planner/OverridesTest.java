@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
@@ -346,8 +347,7 @@ class OverridesTest {
             network,
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(network.classes()),
-            mask,
-            parameters,
+            Weights.ofDense(mask, parameters),
             "",
             List.of()),
         "1",
@@ -355,7 +355,7 @@ class OverridesTest {
 
     TrainingPlan run =
         TrainingPlan.of(run("{model.file: " + file + ", pruning.policy: " + policy + "}"), 0);
-    float[] initial = ModelFile.parameters(file);
+    Weights initial = ModelFile.weights(file);
     assertThat(MaskPolicy.named(policy).initialMask(run, initial).keptPerLayer())
         .containsExactly(20 * 9, 32 * 20, 7 * 32);
   }

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
@@ -227,8 +228,7 @@ class PretrainedTest {
             first.architecture(),
             first.loss(),
             first.dataSpec(),
-            Mask.full(first.layout()),
-            first.initialParameters(),
+            Weights.full(first.layout(), first.initialParameters()),
             "",
             List.of()),
         "test",
@@ -288,7 +288,7 @@ class PretrainedTest {
   void conversionGivesTheKnownFeatures() {
     OnnxNetwork network =
         Pretrained.network(new RunDraft(mobileNet(256), Facts.of(Purpose.EXPERIMENT)));
-    float[] parameters = network.parameters();
+    float[] parameters = network.weights().dense();
     ParameterLayout layout = network.stack().layout();
     ParameterTensor head = layout.prunable().getLast();
     IntStream.range(0, head.size())
@@ -298,7 +298,10 @@ class PretrainedTest {
 
     Predictor predictor =
         new Predictor(
-            network.architecture(), Loss.SOFTMAX_CROSS_ENTROPY, parameters, Mask.full(layout), 1);
+            network.architecture(),
+            Loss.SOFTMAX_CROSS_ENTROPY,
+            Weights.full(layout, parameters),
+            1);
     predictor.read(input);
     predictor.compute();
 

@@ -3,6 +3,7 @@ package io.coppice.planner;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.run.RunModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
@@ -199,11 +200,13 @@ class PruningDefaultsTest {
     Mask small = TestRecords.firstUnits(first, 8);
 
     TrainingRun second = next(first, small, "");
-    float[] weights =
-        ContinuedModel.parameters(
-            first, new RunModel(0, null, small, first.initialParameters()), second);
+    Weights weights =
+        ContinuedModel.weights(
+            first,
+            new RunModel(0, null, Weights.ofDense(small, first.initialParameters())),
+            second);
 
-    assertThat(Mask.ofNonZero(first.layout(), weights)).isEqualTo(small);
+    assertThat(weights.mask()).isEqualTo(small);
     assertThat(second.getPruning().getPolicy()).isEqualTo("none");
     assertThat(second.getEvaluation().getPatience()).isEqualTo(30);
     assertThat(next(first, small, "rounds=140").getEvaluation().getPatience()).isZero();

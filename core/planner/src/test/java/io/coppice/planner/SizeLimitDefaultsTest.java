@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.InitialParameters;
@@ -95,11 +96,18 @@ class SizeLimitDefaultsTest {
     Mask mask = first;
     for (int round = 0; round <= run.lastRound(); round++) {
       if (run.newMaskAfter(round)) {
-        float[] model = noise(run);
+        Weights model = Weights.ofDense(mask, noise(run));
         mask =
             decider
                 .decide(
-                    new RoundOutcome(run, run.cost(), round, mask, model, noise(run), model, null))
+                    new RoundOutcome(
+                        run,
+                        run.cost(),
+                        round,
+                        model,
+                        Weights.ofDense(mask, noise(run)),
+                        model,
+                        null))
                 .mask();
       }
     }
@@ -117,17 +125,16 @@ class SizeLimitDefaultsTest {
             new Dataset.Shape(input.channels(), input.height(), input.width(), 17),
             pixels,
             IntStream.range(0, pixels.length).map(i -> i % 3).toArray());
-    float[] before = InitialParameters.of(run.architecture(), 1);
-    double[] sums = new ChannelSurgeon(stack, () -> null).sums(images, before, first);
+    Weights before = Weights.ofDense(first, InitialParameters.of(run.architecture(), 1));
+    double[] sums = new ChannelSurgeon(stack, () -> null).sums(images, before);
     Values total =
         new Values.Sum(Arrays.stream(sums).mapToLong(x -> (long) (x * 0x1p20)).toArray());
-    return new Surgeon()
-        .initialMask(run, run.algorithm().server(run).apply(0, total, first, before));
+    return new Surgeon().initialMask(run, run.algorithm().server(run).apply(0, total, before));
   }
 
   /** Writes a model with the longest texts that its file can have. */
   private Footprint exported(TrainingPlan run, Mask mask) throws IOException {
-    float[] weights = noise(run);
+    Weights weights = Weights.ofDense(mask, noise(run));
     TrainedModel model =
         new TrainedModel(
             "r".repeat(64),
@@ -136,14 +143,13 @@ class SizeLimitDefaultsTest {
             run.architecture(),
             run.loss(),
             run.dataSpec(),
-            mask,
             weights,
             longestGuarantee(run),
             run.logitOffsets());
     TrainedModel rounded = SizeLimit.of(run.definition()).rounded(model);
     TrainedModel compact =
         CompactModel.of(
-            run.hasDifferentialPrivacy() ? rounded : rounded.adapted(rounded.parameters()));
+            run.hasDifferentialPrivacy() ? rounded : rounded.adapted(rounded.weights()));
     Path file = directory.resolve("model.onnx");
     OnnxFile.write(compact, "10.10.10-SNAPSHOT", file);
     return new Footprint(Files.size(file), compact.architecture().stack().multiplications());

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -57,7 +58,7 @@ class TableTrainingTest {
     return Mask.full(run.layout());
   }
 
-  private static float[] train(TrainingPlan run, Dataset data) {
+  private static Weights train(TrainingPlan run, Dataset data) {
     int steps = run.definition().getTraining().getLocalSteps();
     int batch = run.definition().getTraining().getBatchSize();
     LocalTrainer trainer =
@@ -68,8 +69,7 @@ class TableTrainingTest {
             run.definition().getTraining().getMaxGradientNorm());
     BatchSequence batches = new BatchSequence(data.size(), 0, "a");
     Dataset fitted = run.preprocess(data);
-    Mask all = mask(run);
-    float[] model = run.initialParameters();
+    Weights model = initial(run);
     for (int r = 0; r <= run.lastRound(); r++) {
       LocalUpdate update =
           trainer.train(
@@ -77,18 +77,21 @@ class TableTrainingTest {
               batches.indices(r, steps, batch),
               steps,
               model,
-              all,
               run.learningRate(r),
               null,
               () -> true);
-      all.scatterAdd(update.decayed(model, all, run.weightDecay(r)).activeDelta(), model);
+      update.decayed(model, run.weightDecay(r)).addTo(model);
     }
     return model;
   }
 
-  private static Evaluation test(TrainingPlan run, float[] model, Dataset data) {
+  private static Weights initial(TrainingPlan run) {
+    return Weights.ofDense(mask(run), run.initialParameters());
+  }
+
+  private static Evaluation test(TrainingPlan run, Weights model, Dataset data) {
     Evaluator evaluator = run.evaluator();
-    return evaluator.evaluate(model, mask(run), run.preprocess(data));
+    return evaluator.evaluate(model, run.preprocess(data));
   }
 
   /** Ten huge values are too many to count as wild. */
@@ -130,11 +133,10 @@ class TableTrainingTest {
                 (i % 5 == 0 ? "smokes," : "never,")
                     + (i / 5 % 20 < (i % 5 == 0 ? 8 : 1) ? "ill" : "fine"));
     TrainingPlan run = define(data, new Overrides().set("model.loss=" + loss));
-    float[] model = train(run, data);
+    Weights model = train(run, data);
 
     Predictor predictor =
-        new Predictor(run.architecture(), run.loss(), model, mask(run), 100)
-            .calibrated(run.logitOffsets());
+        new Predictor(run.architecture(), run.loss(), model, 100).calibrated(run.logitOffsets());
     predictor.read(
         run.preprocess(data).subset(IntStream.range(0, 100).map(i -> 5 * i).toArray()), 0, 100);
     predictor.compute();
@@ -161,8 +163,8 @@ class TableTrainingTest {
     TrainingPlan run = define(data, new Overrides().set("model.width=64"));
     Datasets.Parts parts = Datasets.holdOut(run.preprocess(data));
 
-    float[] alone =
-        run.soloTrainer(run.initialParameters(), mask(run), () -> {})
+    Weights alone =
+        run.soloTrainer(initial(run), () -> {})
             .search(parts.train(), parts.test(), run.soloLearningRate())
             .model();
 
@@ -181,12 +183,13 @@ class TableTrainingTest {
 
     assertThat(next.getArchitecture().getWidth()).isEqualTo(16);
     assertThat(next.getTraining().getLearningRate()).isEqualTo(0.5);
-    RunModel trained = new RunModel(0, null, narrow, first.initialParameters());
-    float[] weights = ContinuedModel.parameters(first, trained, next);
-    assertThat(Mask.ofNonZero(TrainingPlan.of(next, 0).layout(), weights).density()).isEqualTo(1);
+    RunModel trained = new RunModel(0, null, new Weights(narrow, first.initialParameters()));
+    Weights weights = ContinuedModel.weights(first, trained, next);
+    assertThat(weights.layout()).isEqualTo(TrainingPlan.of(next, 0).layout());
+    assertThat(weights.mask().density()).isEqualTo(1);
 
     next.getArchitecture().setWidth(64);
-    assertThatThrownBy(() -> ContinuedModel.parameters(first, trained, next))
+    assertThatThrownBy(() -> ContinuedModel.weights(first, trained, next))
         .hasMessageContaining("model.width differs");
   }
 
@@ -215,7 +218,8 @@ class TableTrainingTest {
 
     assertThat(
             none.decayed(
-                    new float[] {10, 20, -10, 5, 7, 7}, Mask.full(run.layout()), run.weightDecay(0))
+                    Weights.full(run.layout(), new float[] {10, 20, -10, 5, 7, 7}),
+                    run.weightDecay(0))
                 .activeDelta())
         .containsExactly(-1, -2, 1, -0.5f, 0, 0);
   }

@@ -10,6 +10,7 @@ import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -187,7 +188,8 @@ public record MaskDecisionCase(
    * @throws IllegalArgumentException as {@link PruneFlDecision#decide}
    */
   public PruneFlDecision.Result decide() {
-    return PruneFlDecision.decide(mask, parameters, importance, cost, decrease, maxDensity);
+    return PruneFlDecision.decide(
+        Weights.ofDense(mask, parameters), importance, cost, decrease, maxDensity);
   }
 
   /**

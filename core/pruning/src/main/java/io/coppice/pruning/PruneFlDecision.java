@@ -6,6 +6,7 @@ import static io.coppice.common.Preconditions.illegal;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -61,8 +62,7 @@ public final class PruneFlDecision {
    * then to the lower row-major index. So the same input gives the same mask on every machine. The
    * unit of the importance does not matter.
    *
-   * @param mask the current mask; a layer without active weights may grow again
-   * @param parameters all parameters, in layout order; pruned ones are ignored
+   * @param model the current model; a layer without active weights may grow again
    * @param importance of all parameters, in layout order; finite and at least 0
    * @param cost each layer's seconds per weight are above 0
    * @param decrease fraction of each layer's active weights to remove first, in [0, 1)
@@ -71,20 +71,20 @@ public final class PruneFlDecision {
    * @throws IllegalArgumentException if an argument is out of range, or the sizes do not match
    */
   public static Result decide(
-      Mask mask,
-      float[] parameters,
+      Weights model,
       float[] importance,
       CostModel cost,
       double decrease,
       OptionalDouble maxDensity) {
+    Mask mask = model.mask();
     ParameterLayout layout = mask.layout();
     SmallestWeights.checkFraction(decrease);
-    SmallestWeights.checkLength("parameters", parameters, layout);
     SmallestWeights.checkLength("importance values", importance, layout);
     checkImportance(importance, layout);
     cost.checkFits(layout);
     long limit = limit(maxDensity, layout);
 
+    float[] parameters = model.dense();
     List<BitSet> before = new ArrayList<>();
     List<BitSet> keep = new ArrayList<>();
     for (int l = 0; l < layout.prunable().size(); l++) {

@@ -9,6 +9,7 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import java.io.IOException;
 import java.io.InputStream;
@@ -102,8 +103,7 @@ class GoldenMaskDecisionTest {
 
     PruneFlDecision.Result result =
         PruneFlDecision.decide(
-            Mask.full(layout),
-            parameters,
+            Weights.full(layout, parameters),
             importance,
             cost,
             json.get("dec_pct").doubleValue(),

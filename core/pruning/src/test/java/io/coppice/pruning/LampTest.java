@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -40,7 +41,9 @@ class LampTest {
           0.01  | {1}          | {0}
           """)
   void removesTheLowestScoresWhateverALayersScale(double density, String first, String second) {
-    Mask mask = Lamp.prune(FULL, new float[] {2, -4, 1, 3, 99, 1000, 100, -200, 100}, density);
+    Mask mask =
+        Lamp.prune(
+            Weights.ofDense(FULL, new float[] {2, -4, 1, 3, 99, 1000, 100, -200, 100}), density);
 
     assertThat(mask.bits(0)).hasToString(first);
     assertThat(mask.bits(1)).hasToString(second);
@@ -48,12 +51,14 @@ class LampTest {
 
   @Test
   void aLayerThatStartsWithZerosKeepsItsShare() {
-    assertThat(Lamp.prune(FULL, new float[] {0, 0, 0, 0, 0, 7, 7, 7, 7}, 0.5).keptPerLayer())
+    assertThat(
+            Lamp.prune(Weights.ofDense(FULL, new float[] {0, 0, 0, 0, 0, 7, 7, 7, 7}), 0.5)
+                .keptPerLayer())
         .containsExactly(2, 2);
   }
 
   @Test
-  void meetsTheDensityDespiteTiesAndIgnoresPrunedWeights() {
+  void meetsTheDensityDespiteTiesAndRegrowsNothing() {
     Random random = new Random(1);
     for (int trial = 0; trial < 200; trial++) {
       ParameterLayout layout = layout(random.nextInt(20, 200), random.nextInt(20, 200));
@@ -65,11 +70,10 @@ class LampTest {
       int wanted = random.nextInt(2, before.kept(0) + before.kept(1));
       double density = (double) wanted / layout.prunableSize();
 
-      Mask after = Lamp.prune(before, parameters, density);
+      Mask after = Lamp.prune(Weights.ofDense(before, parameters), density);
 
       assertThat(after.kept(0) + after.kept(1)).isEqualTo(wanted);
       assertThat(after.grownSince(before)).containsOnly(0);
-      assertThat(after).isEqualTo(Lamp.prune(before, before.appliedTo(parameters), density));
     }
   }
 
@@ -77,7 +81,7 @@ class LampTest {
   void aRuinedModelStillGetsAMask() {
     float[] parameters = {1, Float.NaN, 2, 3, 0, Float.POSITIVE_INFINITY, 1, Float.MAX_VALUE, 0};
 
-    assertThat(Lamp.prune(FULL, parameters, 0.5).density()).isBetween(0.5, 0.625);
+    assertThat(Lamp.prune(Weights.ofDense(FULL, parameters), 0.5).density()).isBetween(0.5, 0.625);
   }
 
   @Test
@@ -85,6 +89,6 @@ class LampTest {
     Mask full = Mask.full(ParameterLayout.builder().weight("fc", List.of(1, 100)).build());
     float[] parameters = new float[100];
     parameters[3] = Float.NaN;
-    assertThat(Lamp.prune(full, parameters, 0.1).kept()).isEqualTo(10);
+    assertThat(Lamp.prune(Weights.ofDense(full, parameters), 0.1).kept()).isEqualTo(10);
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -87,7 +88,9 @@ class PruneFlDecisionTest {
         random.nextBoolean() ? OptionalDouble.empty() : OptionalDouble.of(random.nextDouble());
     Mask mask = Mask.of(layout, active);
 
-    assertThat(PruneFlDecision.decide(mask, parameters, importance, cost, decrease, maxDensity))
+    assertThat(
+            PruneFlDecision.decide(
+                Weights.ofDense(mask, parameters), importance, cost, decrease, maxDensity))
         .usingRecursiveComparison()
         .withComparatorForFields((Double a, Double b) -> compareAsSums(a, b), "objectiveAfter")
         .isEqualTo(PlainGreedy.decide(mask, parameters, importance, cost, decrease, maxDensity));
@@ -117,8 +120,7 @@ class PruneFlDecisionTest {
     CostModel slow = new CostModel("slow", 1e6, 0.5, new double[] {0.5});
     PruneFlDecision.Result result =
         PruneFlDecision.decide(
-            Mask.of(layout(10), List.of(bits(0))),
-            new float[10],
+            Weights.zeros(Mask.of(layout(10), List.of(bits(0)))),
             importance,
             slow,
             0,
@@ -145,13 +147,13 @@ class PruneFlDecisionTest {
     CostModel slow = new CostModel("slow", 4, 0.5, new double[] {0.5});
     float[] large = {2, 1, 1, 1.5f, 100, 100};
     PruneFlDecision.Result result =
-        PruneFlDecision.decide(mask, new float[6], large, slow, 0, OptionalDouble.empty());
+        PruneFlDecision.decide(Weights.zeros(mask), large, slow, 0, OptionalDouble.empty());
     assertThat(result.numeratorStart()).isEqualTo(2 + 1 + 1.5);
     assertThat(result.denominatorStart()).isEqualTo(5);
     assertThat(result.mask().kept()).isEqualTo(2);
     float[] more = {2, 1, 2, 1.5f, 0, 0};
     assertThat(
-            PruneFlDecision.decide(mask, new float[6], more, slow, 0, OptionalDouble.empty())
+            PruneFlDecision.decide(Weights.zeros(mask), more, slow, 0, OptionalDouble.empty())
                 .mask()
                 .kept())
         .isEqualTo(1);
@@ -167,39 +169,37 @@ class PruneFlDecisionTest {
 
   @Test
   void rejectsInvalidInputInOneSentence() {
-    Mask mask = Mask.full(layout(2));
     float[] two = {1, 1};
+    Weights model = Weights.full(layout(2), two);
     assertRefused(
-        () -> PruneFlDecision.decide(mask, two, two, UNIT, 1, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(model, two, UNIT, 1, OptionalDouble.empty()),
         "from 0 to below 1, not 1.0");
     assertRefused(
-        () -> PruneFlDecision.decide(mask, two, two, UNIT, Double.NaN, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(model, two, UNIT, Double.NaN, OptionalDouble.empty()),
         "not NaN");
     assertRefused(
-        () -> PruneFlDecision.decide(mask, two, new float[3], UNIT, 0, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(model, new float[3], UNIT, 0, OptionalDouble.empty()),
         "2 parameters, but there are 3 importance values");
     assertRefused(
-        () ->
-            PruneFlDecision.decide(mask, two, new float[] {0, -1}, UNIT, 0, OptionalDouble.empty()),
+        () -> PruneFlDecision.decide(model, new float[] {0, -1}, UNIT, 0, OptionalDouble.empty()),
         "value 1 of layer w is -1.0");
     assertRefused(
         () ->
             PruneFlDecision.decide(
-                mask, two, new float[] {Float.NaN, 0}, UNIT, 0, OptionalDouble.empty()),
+                model, new float[] {Float.NaN, 0}, UNIT, 0, OptionalDouble.empty()),
         "value 0 of layer w is NaN");
     assertRefused(
         () ->
             PruneFlDecision.decide(
-                mask, new float[] {Float.NaN, 0}, two, UNIT, 0.5, OptionalDouble.empty()),
+                model.with(new float[] {Float.NaN, 0}), two, UNIT, 0.5, OptionalDouble.empty()),
         "Weight 0 of layer w is NaN");
     assertRefused(
-        () -> PruneFlDecision.decide(mask, two, two, UNIT, 0, OptionalDouble.of(1.5)),
+        () -> PruneFlDecision.decide(model, two, UNIT, 0, OptionalDouble.of(1.5)),
         "from 0 to 1, not 1.5");
     assertRefused(
         () ->
             PruneFlDecision.decide(
-                mask,
-                two,
+                model,
                 two,
                 new CostModel("free", 1, 0, new double[] {0}),
                 0,
@@ -208,8 +208,7 @@ class PruneFlDecisionTest {
     assertRefused(
         () ->
             PruneFlDecision.decide(
-                mask,
-                two,
+                model,
                 two,
                 new CostModel("wide", 1, 1, new double[] {0, 0}),
                 0,
@@ -218,8 +217,7 @@ class PruneFlDecisionTest {
     assertRefused(
         () ->
             PruneFlDecision.decide(
-                Mask.of(layout(2), List.of(new BitSet())),
-                two,
+                Weights.zeros(Mask.empty(layout(2))),
                 two,
                 new CostModel("quick", 0, 1, new double[] {0}),
                 0,
@@ -235,8 +233,7 @@ class PruneFlDecisionTest {
 
   private static PruneFlDecision.Result decide(BitSet active, float[] importance) {
     return PruneFlDecision.decide(
-        Mask.of(layout(importance.length), List.of(active)),
-        new float[importance.length],
+        Weights.zeros(Mask.of(layout(importance.length), List.of(active))),
         importance,
         UNIT,
         0,

@@ -68,12 +68,14 @@ public record RoundTraffic(
     return run.layout().prunableSize() * Math.min(1 / 8.0, density * ZeroRuns.bytesPerRun(density));
   }
 
-  /** The bytes of a model's parameters, if only this share of its prunable weights is not 0. */
+  /** The bytes of a model's active parameters in float32, at a density. */
   public static double modelBytes(TrainingPlan run, double density) {
-    double perWeight =
-        Math.min(Float.BYTES, density * (Float.BYTES + ZeroRuns.bytesPerRun(density)));
-    return perWeight * run.layout().prunableSize()
-        + (double) Float.BYTES * run.layout().fixedSize();
+    return Float.BYTES * (density * run.layout().prunableSize() + run.layout().fixedSize());
+  }
+
+  /** The bytes of imported initial weights. If they are pruned, they come with their mask. */
+  public static double initialBytes(TrainingPlan run, double density) {
+    return modelBytes(run, density) + (density < 1 ? maskBytes(run, density) : 0);
   }
 
   private static double bytesPerValue(TensorEncoding encoding) {

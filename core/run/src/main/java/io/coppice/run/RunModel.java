@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.schemas.MaskPublished;
 
 /**
@@ -9,10 +10,13 @@ import io.coppice.schemas.MaskPublished;
  * @param round the round that produced the model. The initial model has the run's first round minus
  *     1
  * @param published the mask's record in the log
- * @param parameters all parameters in layout order; pruned ones may have any value. Do not change
- *     them
+ * @param weights do not change their values
  */
-public record RunModel(int round, MaskPublished published, Mask mask, float[] parameters) {
+public record RunModel(int round, MaskPublished published, Weights weights) {
+
+  public Mask mask() {
+    return weights.mask();
+  }
 
   /** The round that starts from this model. */
   public int nextRound() {

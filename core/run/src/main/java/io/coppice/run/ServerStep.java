@@ -1,22 +1,23 @@
 package io.coppice.run;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.schemas.RoundValidated;
 import java.util.Optional;
 
 /**
  * Applies the aggregates of a run to its state, round by round. Every reader must get the same
- * bits, so use plain Java arithmetic in a fixed order. States are in layout order.
+ * bits, so use plain Java arithmetic in a fixed order.
  */
 public interface ServerStep {
 
   /**
-   * Returns the state after a round, as a new array.
+   * Returns the state after a round, as a new object under the same mask.
    *
    * @param aggregate the round's combined updates; this method may overwrite it
    * @param before the state before the round; it must not be changed
    */
-  float[] apply(int round, Values aggregate, Mask mask, float[] before);
+  Weights apply(int round, Values aggregate, Weights before);
 
   /**
    * Converts the mean of a round's updates to the change of the weights that the pruning policy is
@@ -33,11 +34,12 @@ public interface ServerStep {
   default void use(Mask mask) {}
 
   /**
-   * Returns the content of a checkpoint: the state, followed by this step's own memory, such as
-   * momentum. That memory must be the one that applies under {@code mask}.
+   * Returns the content of a checkpoint: the state's values, followed by this step's own memory,
+   * such as momentum. That memory must be the one that applies under the state's mask, which may be
+   * the next one.
    */
-  default float[] checkpoint(float[] state, Mask mask) {
-    return state;
+  default float[] checkpoint(Weights state) {
+    return state.values();
   }
 
   /** Resumes from a {@link #checkpoint}. */

@@ -7,6 +7,7 @@ import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.DeltaOrder;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.ModelFold;
@@ -49,7 +50,7 @@ class OwnLoopsTest {
         new Partners("a", "b", "c")
             .makePrivate(Definitions.run("run").setRounds(8), agents)
             .build();
-    run.setModel(ImportedNetwork.toLog(LAYOUT, model));
+    run.setModel(ImportedNetwork.toLog(Weights.full(LAYOUT, model)));
     run.getCost().setComputationSecondsPerWeight(List.of(1.0));
     run.setTraining(Definitions.training(5, 20, 0.1, 1));
     run.getTraining().setLongSums(LongSums.SKIP_LATER);
@@ -158,6 +159,6 @@ class OwnLoopsTest {
         fold.onAggregate(shard);
       }
     }
-    return fold.parameters();
+    return fold.weights().values();
   }
 }

@@ -21,6 +21,7 @@ import java.util.function.Function;
 final class CostForecast {
 
   private static final int LARGE_PARAMETERS = 1_000_000;
+  private static final long LARGE_HEAP_BYTES = 50_000_000;
   private static final double LARGE_LOG_BYTES = 1e9;
 
   private final TrainingPlan run;
@@ -66,7 +67,9 @@ final class CostForecast {
   }
 
   private boolean isLarge() {
-    return run.layout().size() >= LARGE_PARAMETERS || most.log() >= LARGE_LOG_BYTES;
+    return run.layout().size() >= LARGE_PARAMETERS
+        || RunCosts.agentHeap(run).total() >= LARGE_HEAP_BYTES
+        || most.log() >= LARGE_LOG_BYTES;
   }
 
   private List<Diagnostic> costs() {
@@ -88,8 +91,8 @@ final class CostForecast {
         traffic(run.isPrivate() ? "A partner without a keeper" : "A partner", RunCosts::agent));
     lines.add(
         Diagnostic.info(
-            "  Each partner needs %s of memory for Java's heap, besides its data and any Python script.",
-            Figures.bytes(RunCosts.agentHeap(run))));
+            "  Each partner needs %s of memory, of which %s are Java's heap. Its data and any Python script need more.",
+            Figures.bytes(RunCosts.partnerMemory(run)), Figures.bytes(RunCosts.partnerHeap(run))));
     lines.add(
         Diagnostic.info(
             "  The host needs %s of disk, and %s of memory for Java's heap.",

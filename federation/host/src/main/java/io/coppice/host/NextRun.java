@@ -5,6 +5,7 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -230,7 +231,7 @@ final class NextRun {
 
   private double score(Dataset data) {
     Evaluator evaluator = earlier.evaluator();
-    var result = evaluator.evaluate(trained.parameters(), trained.mask(), earlier.preprocess(data));
+    var result = evaluator.evaluate(trained.weights(), earlier.preprocess(data));
     return result.metrics() instanceof NumberMetrics numbers
         ? numbers.r2().orElse(0)
         : result.accuracy();
@@ -241,9 +242,9 @@ final class NextRun {
    * io.coppice.planner.Plan#weights}.
    */
   IntFunction<List<CheckpointShard>> addWeights(TrainingRun run) {
-    float[] weights;
+    Weights weights;
     try {
-      weights = ContinuedModel.parameters(earlier, trained, run);
+      weights = ContinuedModel.weights(earlier, trained, run);
     } catch (IllegalArgumentException e) {
       throw facts(List.of()).misfit(e);
     }

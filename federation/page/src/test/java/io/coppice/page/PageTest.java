@@ -14,6 +14,7 @@ import com.microsoft.playwright.options.BoundingBox;
 import com.microsoft.playwright.options.ColorScheme;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
+import io.coppice.common.model.Mask;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
@@ -38,6 +39,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -46,6 +48,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Opens the page in a real browser. The tests write the runs that it shows. */
 @Tag("slow")
@@ -152,6 +155,42 @@ class PageTest {
         List<Rule> violations = axe.analyze().getViolations();
         assertThat(violations).as("accessibility of /%s", view).isEmpty();
       }
+      assertThat(faults).isEmpty();
+    }
+  }
+
+  /** The log has a sparse layer as runs of zeros, and a denser one as a bitmap. */
+  @ParameterizedTest
+  @ValueSource(doubles = {0.002, 0.5})
+  void readsAndDrawsTheActiveWeights(double density) throws Exception {
+    String id = "density-" + Math.round(1000 * density);
+    try (WrittenRun run = new WrittenRun(log, Definitions.run(id).build(), density);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      Page page = context.newPage();
+      List<String> faults = new ArrayList<>();
+      page.onPageError(faults::add);
+      page.navigate(address("run/" + id));
+      page.waitForFunction("() => document.querySelector('coppice-stool')?.wood");
+
+      Object found =
+          page.evaluate(
+              """
+              () => {
+                const { layers, mask } = document.querySelector('coppice-stool').shown;
+                return layers.map(({ weights }, l) =>
+                  [...Array(weights).keys()].filter((weight) => mask[l].has(weight)).join());
+              }""");
+
+      Mask mask = run.mask();
+      assertThat(found)
+          .isEqualTo(
+              IntStream.range(0, mask.keptPerLayer().length)
+                  .mapToObj(
+                      l ->
+                          mask.span(l).stream()
+                              .mapToObj(String::valueOf)
+                              .collect(Collectors.joining(",")))
+                  .toList());
       assertThat(faults).isEmpty();
     }
   }

@@ -53,6 +53,13 @@ final class WrittenRun implements AutoCloseable {
 
   /** Defines a run and writes everything up to its first round. */
   WrittenRun(EventLog log, TrainingRun definition) throws InterruptedException {
+    this(log, definition, 1);
+  }
+
+  /**
+   * @param density about that of the first mask
+   */
+  WrittenRun(EventLog log, TrainingRun definition, double density) throws InterruptedException {
     this.log = log;
     this.run = TrainingPlans.define(log, definition);
     this.state = new RunState(run);
@@ -60,12 +67,17 @@ final class WrittenRun implements AutoCloseable {
     write(
         () -> {
           ledger(new RunAccepted(ContentDigest.of(run.definition()), now()));
-          publish(1);
+          publish(density);
         });
   }
 
   TrainingPlan run() {
     return run;
+  }
+
+  /** The newest mask. */
+  Mask mask() {
+    return LogTensors.fromLog(run.layout(), mask.getLayers());
   }
 
   /** The open round, or else the last closed one. */

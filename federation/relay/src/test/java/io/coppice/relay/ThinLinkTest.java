@@ -347,6 +347,19 @@ class ThinLinkTest {
   }
 
   @Test
+  void staleShardsOfALargerCheckpointDoNotTravel() {
+    int partitions;
+    try (LogReader reader = kafka.reader(name)) {
+      partitions = reader.partitions(Topic.CHECKPOINTS);
+    }
+    append(Topic.CHECKPOINTS, name, 11 * partitions, 10);
+    append(Topic.CHECKPOINTS, name, 2 * partitions, 10);
+    List<ByteBuffer> newest = append(Topic.CHECKPOINTS, name, partitions, 10);
+    assertThat(read(log, name, reader -> reader.followNewest(Topic.CHECKPOINTS, 0)))
+        .containsExactlyInAnyOrderElementsOf(newest);
+  }
+
+  @Test
   void cacheMayBeDamagedDeletedOrUnwritable() throws IOException {
     List<ByteBuffer> written = append(Topic.AGGREGATES, name, 4, 5000);
     read(Topic.AGGREGATES);

@@ -1,6 +1,6 @@
 package io.coppice.pruning.service;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.Evaluation;
@@ -147,14 +147,15 @@ final class CentralEvaluator extends RunWorker {
       return;
     }
     try (RunContext _ = RunContext.of(run.id(), round)) {
-      evaluate(round, follower.fold().parameters(), follower.fold().mask());
+      evaluate(round, follower.fold().weights());
     }
   }
 
-  private void evaluate(int round, float[] parameters, Mask mask) {
+  private void evaluate(int round, Weights model) {
     long start = System.nanoTime();
-    Evaluation result = evaluator.evaluate(parameters, mask, test);
-    RoundEvaluated event = EvaluationRecords.toLog(run, round, NAME, result, mask.density(), start);
+    Evaluation result = evaluator.evaluate(model, test);
+    RoundEvaluated event =
+        EvaluationRecords.toLog(run, round, NAME, result, model.mask().density(), start);
     writer.begin();
     writer.sendMetric(log.serdes(), event);
     // Stop early in the same transaction, so that a successor need not repeat the command.
@@ -168,7 +169,7 @@ final class CentralEvaluator extends RunWorker {
   public void folded(FoldedRound round) {
     if (round.round() == 0 && lacksStart()) {
       evaluated.add(-1);
-      evaluate(-1, round.before(), round.mask());
+      evaluate(-1, round.before());
     }
     evaluateIfDue(round.round());
   }

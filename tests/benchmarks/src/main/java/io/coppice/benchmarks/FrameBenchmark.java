@@ -6,7 +6,6 @@ import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.OrtSession.SessionOptions;
 import io.coppice.common.Numbers;
-import io.coppice.common.model.Mask;
 import io.coppice.engine.CpuClock;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
@@ -45,7 +44,7 @@ public final class FrameBenchmark {
       try (OrtSession peer = runtime.createSession(args[0], options);
           OnnxTensor tensor = OnnxTensor.createTensor(runtime, FloatBuffer.wrap(pictures), shape)) {
         Network own = Network.forInference(stack, batch, KernelPolicy.DEFAULT);
-        own.load(file.parameters(), Mask.ofNonZero(stack.layout(), file.parameters()));
+        own.load(file.weights());
         compare(own, pictures, peer, Map.of(peer.getInputNames().iterator().next(), tensor));
       }
     }

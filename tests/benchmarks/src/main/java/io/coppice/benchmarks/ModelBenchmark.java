@@ -3,6 +3,7 @@ package io.coppice.benchmarks;
 import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Cores;
 import io.coppice.engine.KernelPolicy;
@@ -68,8 +69,7 @@ public class ModelBenchmark {
   @Param("2")
   private double maxNorm = LocalTrainer.DEFAULT_MAX_NORM;
 
-  private float[] model;
-  private Mask mask;
+  private Weights model;
 
   private Dataset samples;
   private int[] batches;
@@ -95,21 +95,22 @@ public class ModelBenchmark {
               OnnxNetwork.read(Path.of(file)).architecture();
           default -> new Architecture(network, 1, 28, 28, 10);
         };
-    model = InitialParameters.of(architecture, 0);
-    mask = RandomMask.of(architecture.layout(), density, 0);
+    float[] dense = InitialParameters.of(architecture, 0);
+    Mask mask = RandomMask.of(architecture.layout(), density, 0);
+    model = Weights.ofDense(mask, dense);
 
     samples = CostProfiler.randomSamples(architecture, BATCH);
     batches = IntStream.range(0, STEPS * BATCH).map(i -> i % BATCH).toArray();
     trainer = new LocalTrainer(architecture, Loss.SOFTMAX_CROSS_ENTROPY, BATCH, maxNorm);
-    gathered = new float[model.length];
+    gathered = new float[dense.length];
 
     inference = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT);
-    inference.load(model, mask);
+    inference.load(model);
     sample = new float[samples.sampleSize()];
     samples.copySample(0, sample, 0);
     logits = new float[architecture.classes()];
 
-    importance = Numbers.floats(model.length, i -> model[i] * model[i]);
+    importance = Numbers.floats(dense.length, i -> dense[i] * dense[i]);
     cost = new CostModel("equal", 0, 1e-6, new double[mask.keptPerLayer().length]);
   }
 
@@ -126,7 +127,7 @@ public class ModelBenchmark {
   }
 
   private LocalUpdate train(float[] into) {
-    return trainer.train(samples, batches, STEPS, model, mask, 0.01, into);
+    return trainer.train(samples, batches, STEPS, model, 0.01, into);
   }
 
   @Benchmark
@@ -137,7 +138,7 @@ public class ModelBenchmark {
 
   @Benchmark
   public PruneFlDecision.Result decideMask() {
-    return PruneFlDecision.decide(mask, model, importance, cost, 0.3, OptionalDouble.empty());
+    return PruneFlDecision.decide(model, importance, cost, 0.3, OptionalDouble.empty());
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.coppice.benchmarks;
 
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.Partitioners;
@@ -78,7 +79,12 @@ record SiteScores(double alone, double kept, Map<String, Double> keptBySite) {
     try {
       return Optional.of(
           Personalisation.of(
-              run, common, run.initialParameters(), own, Optional.empty(), () -> {}));
+              run,
+              common,
+              Weights.full(run.layout(), run.initialParameters()),
+              own,
+              Optional.empty(),
+              () -> {}));
     } catch (DataFormatException e) {
       System.err.println("A site keeps the common model: " + e.getMessage());
       return Optional.empty();

@@ -62,8 +62,7 @@ record TableScore(
         SizeLimit.of(run.definition()).rounded(TrainedModels.of(run, last, run.dataSpec(), ""));
     TrainedModel model = CompactModel.of(rounded);
     Evaluator evaluator = run.evaluator();
-    Metrics metrics =
-        evaluator.evaluate(rounded.parameters(), last.mask(), run.preprocess(test)).metrics();
+    Metrics metrics = evaluator.evaluate(rounded.weights(), run.preprocess(test)).metrics();
     return new TableScore(
         metric(metrics),
         score(metric(metrics), metrics),

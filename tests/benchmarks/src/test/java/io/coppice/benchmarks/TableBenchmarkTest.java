@@ -80,9 +80,9 @@ class TableBenchmarkTest {
       }
       RunModel real = RunModels.newest(federation.log(), run).orElseThrow();
 
-      double chance = distance(one.last().parameters(), other.last().parameters());
+      double chance = distance(one.last().weights().dense(), other.last().weights().dense());
 
-      assertThat(distance(one.last().parameters(), real.parameters()))
+      assertThat(distance(one.last().weights().dense(), real.weights().dense()))
           .isBetween(chance / tolerance, chance * tolerance);
       assertThat(real.mask()).isEqualTo(one.model().mask());
       assertThat(TableScore.of(new SimulatedRun.Result(run, real, real, 0, 0), data.test()).score())

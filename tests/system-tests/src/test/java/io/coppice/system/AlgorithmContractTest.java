@@ -155,8 +155,7 @@ class AlgorithmContractTest {
     RunLog restarted = runWithRestarts(define(algorithm, kinds(algorithm).getFirst(), "restarted"));
     cluster.audit(restarted.run());
     if (logs.containsKey(Kind.OPEN)) { // the others have secret randomness
-      assertThat(last(restarted).parameters())
-          .containsExactly(last(logs.get(Kind.OPEN)).parameters());
+      assertThat(last(restarted).weights()).isEqualTo(last(logs.get(Kind.OPEN)).weights());
     }
     if (logs.containsKey(Kind.PRIVATE)) {
       checkAgreement(logs.get(Kind.OPEN), logs.get(Kind.PRIVATE));
@@ -190,7 +189,7 @@ class AlgorithmContractTest {
         late.poll(Duration.ofMillis(100));
       }
       assertThat(late.newestCheckpointRound()).as("its start").isZero();
-      assertThat(late.fold().model().parameters()).containsExactly(last(log).parameters());
+      assertThat(late.fold().weights()).isEqualTo(last(log).weights());
     }
   }
 
@@ -301,7 +300,9 @@ class AlgorithmContractTest {
 
   /** A new reader for each round knows only the checkpoint of the one before. */
   private static void checkReaderRestarts(RunLog log) {
-    float[] initial = InitialModel.of(cluster.kafka(), log.run());
+    float[] initial =
+        InitialModel.checkpoint(
+            log.run(), InitialModel.of(cluster.kafka(), log.run()), log.masks().getFirst());
     float[] checkpoint = initial;
     for (RoundClosed closed : log.closed()) {
       ModelFold fold = new ModelFold(log.run(), FoldDetail.MODEL, _ -> {});
@@ -311,7 +312,7 @@ class AlgorithmContractTest {
       aggregates(log, closed.getRound()).forEach(fold::onAggregate);
       checkpoint = fold.checkpoint();
     }
-    assertThat(checkpoint).startsWith(last(log).parameters()).isNotEqualTo(initial);
+    assertThat(checkpoint).startsWith(last(log).weights().values()).isNotEqualTo(initial);
   }
 
   private static List<AggregateShard> aggregates(RunLog log, int round) {
@@ -337,10 +338,10 @@ class AlgorithmContractTest {
 
   /** Exact sums are equal. Training draws secret batches, so it only moves the same way. */
   private static void checkAgreement(RunLog open, RunLog secret) {
-    float[] wanted = last(open).parameters();
+    float[] wanted = last(open).weights().dense();
     double allowed =
         open.run().hasExactSums() ? 0 : distance(wanted, open.run().initialParameters()) / 3;
-    assertThat(distance(wanted, last(secret).parameters())).isLessThanOrEqualTo(allowed);
+    assertThat(distance(wanted, last(secret).weights().dense())).isLessThanOrEqualTo(allowed);
   }
 
   private static double distance(float[] one, float[] other) {

@@ -91,7 +91,7 @@ class CuriousOperatorTest extends CoalitionStory {
     EventLog log = openLog();
     TrainingPlan run = TrainingPlans.find(log, Optional.of("lab")).orElseThrow();
     float[] before = run.initialParameters();
-    float[] after = RunModels.after(0, log, run).orElseThrow().parameters();
+    float[] after = RunModels.after(0, log, run).orElseThrow().weights().dense();
     int other = run.dataSpec().inputs() - 1;
     assertThat(IntStream.rangeClosed(0, other).filter(word -> after[word] != before[word]))
         .containsExactly(other);

@@ -2,10 +2,10 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.LogTensors;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.model.Checkpoints;
 import io.coppice.run.model.RunModels;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
@@ -15,6 +15,10 @@ import io.coppice.schemas.MaskOrigin;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
 import io.coppice.testing.Definitions;
+import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
@@ -74,11 +78,24 @@ class FederationTest {
             (next, checkpoint) -> {
               RunModel model = RunModels.after(next - 1, cluster.kafka(), run).orElseThrow();
               assertThat(model.round()).isEqualTo(next - 1);
-              Checkpoints.Collector collector = new Checkpoints.Collector();
-              checkpoint.forEach(collector::add);
-              Checkpoints.Checkpoint found = collector.latest().orElseThrow();
-              assertThat(model.maskVersion()).isEqualTo(found.maskVersion());
-              assertThat(found.values()).startsWith(model.parameters());
+              assertThat(checkpoint)
+                  .allMatch(shard -> shard.getMaskVersion() == model.maskVersion());
+              FloatBuffer values =
+                  FloatBuffer.allocate(run.checkpointValues(next, model.mask().activeParameters()));
+              checkpoint.stream()
+                  .sorted(Comparator.comparing(CheckpointShard::getShard))
+                  .forEach(
+                      shard ->
+                          values.put(
+                              shard
+                                  .getValues()
+                                  .duplicate()
+                                  .order(ByteOrder.LITTLE_ENDIAN)
+                                  .asFloatBuffer()));
+              assertThat(values.remaining()).isZero();
+              // With prunefl, a checkpoint also has the pruned parameters.
+              float[] all = Arrays.copyOf(values.array(), run.layout().size());
+              assertThat(Weights.ofDense(model.mask(), all)).isEqualTo(model.weights());
               assertThat(LogTensors.toLog(model.mask()))
                   .isEqualTo(log.masks().get(model.maskVersion()).getLayers());
             });

@@ -2,7 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.InitialParameters;
@@ -75,9 +75,10 @@ class ImportanceRoundsTest {
   private static List<ByteBuffer> expected(TrainingPlan run, Dataset data, int firstRound) {
     LocalTraining training = run.definition().getTraining();
     int steps = training.getLocalSteps();
-    Mask full = Mask.full(run.layout());
-    float[] model = InitialParameters.of(run.architecture(), run.definition().getSeed());
-    float[] importance = new float[model.length];
+    Weights model =
+        Weights.full(
+            run.layout(), InitialParameters.of(run.architecture(), run.definition().getSeed()));
+    float[] importance = new float[run.layout().size()];
     BatchSequence batches = new BatchSequence(data.size(), run.definition().getSeed(), AGENT);
     LocalTrainer trainer =
         new LocalTrainer(run.architecture(), run.loss(), training.getBatchSize());
@@ -88,10 +89,9 @@ class ImportanceRoundsTest {
               batches.indices(round, steps, training.getBatchSize()),
               steps,
               model,
-              full,
               run.learningRate(round),
               round >= firstRound ? importance : null);
-      full.scatterAdd(update.activeDelta(), model);
+      update.addTo(model);
     }
     return IntStream.range(0, run.shards().count(importance.length))
         .mapToObj(

@@ -7,8 +7,12 @@ import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.partner.models.Personalisation;
 import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
@@ -104,9 +108,7 @@ class ImportedNetworkTest {
     OnnxFile.write(TrainedModels.of(cluster.kafka(), run, model), "1.2.3", file);
     OnnxNetwork pruned = OnnxNetwork.read(file);
     assertThat(pruned.sampleShape()).isEqualTo(OnnxNetwork.read(FILE).sampleShape());
-    float[] parameters = model.parameters().clone();
-    model.mask().zeroPruned(parameters);
-    assertThat(pruned.parameters()).isEqualTo(parameters);
+    assertThat(pruned.parameters()).isEqualTo(model.weights().dense());
 
     double density = model.mask().density();
     RunLog continued = run("continued", draft(file).set("pruning.density=" + density));
@@ -114,6 +116,19 @@ class ImportedNetworkTest {
     assertThat(continued.masks().getFirst().getDensity()).isEqualTo(density);
     assertThat(continued.masks().getLast().getDensity()).isLessThanOrEqualTo(density);
     assertThat(continued.masks().getLast().getDensity()).isGreaterThan(density / 2);
+    assertThat(continued.models()).filteredOn(shard -> !shard.getLayers().isEmpty()).hasSize(1);
+    cluster.audit(continued.run());
+    rivalHasTheFileAndFurtherWeightsAtZero(continued.run(), pruned.weights());
+  }
+
+  private static void rivalHasTheFileAndFurtherWeightsAtZero(TrainingPlan run, Weights file) {
+    Mask common = RandomMask.of(run.layout(), 0.999, 1);
+    Weights rival = Personalisation.initial(cluster.kafka(), run, common).get();
+
+    assertThat(rival.dense()).isEqualTo(file.dense());
+    for (int l = 0; l < run.layout().prunable().size(); l++) {
+      assertThat(rival.mask().kept(l)).isEqualTo(Math.max(common.kept(l), file.mask().kept(l)));
+    }
   }
 
   @Test

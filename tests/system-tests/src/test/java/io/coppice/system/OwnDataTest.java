@@ -68,8 +68,7 @@ class OwnDataTest {
       RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
       Dataset all = table("all", "income,id,age,label", "rich", "young", "old");
       Evaluator evaluator = new Evaluator(run.architecture(), run.loss());
-      assertThat(
-              evaluator.evaluate(model.parameters(), model.mask(), run.preprocess(all)).accuracy())
+      assertThat(evaluator.evaluate(model.weights(), run.preprocess(all)).accuracy())
           .isGreaterThan(0.95);
     }
   }

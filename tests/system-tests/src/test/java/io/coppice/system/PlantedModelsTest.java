@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.common.model.Weights;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.Provenance;
@@ -54,7 +55,7 @@ class PlantedModelsTest extends CoalitionStory {
   private static final float BACKDOOR = 1e-4f;
 
   /** The initial weights of handmade runs, by id. */
-  private final Map<String, float[]> weights = new HashMap<>();
+  private final Map<String, Weights> weights = new HashMap<>();
 
   /** The runs whose weights do not follow from the run that they name. */
   private final Set<String> forged = new HashSet<>();
@@ -120,7 +121,7 @@ class PlantedModelsTest extends CoalitionStory {
             .filter(update -> ((UpdateShard) update.value()).getRound() < 2)
             .forEach(copy::remove);
         assertThat(withoutKeeper(copy, round))
-            .isEqualTo(RunModels.after(round, log, run).orElseThrow().parameters());
+            .isEqualTo(RunModels.after(round, log, run).orElseThrow().weights());
 
         AggregateShard sum = (AggregateShard) copy.all(Topic.AGGREGATES).get(round).value();
         sum.setValues(((AggregateShard) copy.all(Topic.AGGREGATES).getFirst().value()).getValues());
@@ -130,11 +131,11 @@ class PlantedModelsTest extends CoalitionStory {
     }
   }
 
-  private float[] withoutKeeper(MemoryEvidence evidence, int round) throws InterruptedException {
+  private Weights withoutKeeper(MemoryEvidence evidence, int round) throws InterruptedException {
     return Lineage.replay(
             evidence, run("first"), round, Optional.empty(), Lineage.Updates.UNSIGNED, 1)
         .model()
-        .parameters();
+        .weights();
   }
 
   private void honestSeriesOutlivesItsArchive() throws Exception {
@@ -273,9 +274,9 @@ class PlantedModelsTest extends CoalitionStory {
             .setRounds(1)
             .setCreatedAt(Instant.now())
             .build();
-    float[] values =
-        ContinuedModel.parameters(earlier, RunModels.newest(log, earlier).orElseThrow(), run);
-    values[0] += added;
+    Weights values =
+        ContinuedModel.weights(earlier, RunModels.newest(log, earlier).orElseThrow(), run);
+    values.values()[0] += added;
     weights.put(id, values);
     if (added != 0) {
       forged.add(id);

@@ -2,8 +2,8 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Architecture;
@@ -318,7 +318,9 @@ class PrivacyAttacksTest {
     Architecture network = open.run().architecture();
     int[] first = IntStream.range(0, samples).toArray();
     LocalTrainer trainer = new LocalTrainer(network, open.run().loss(), samples);
-    return trainer.train(data, first, 1, model, Mask.full(network.layout()), 1, null).activeDelta();
+    return trainer
+        .train(data, first, 1, Weights.full(network.layout(), model), 1, null)
+        .activeDelta();
   }
 
   private static void add(float[] sum, float[] update) {

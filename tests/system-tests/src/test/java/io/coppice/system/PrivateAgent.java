@@ -112,7 +112,7 @@ final class PrivateAgent implements AutoCloseable {
     log.events(KeeperAccepted.class).forEach(k -> keepers.put(k.getKeeper(), k.getKeys()));
     Blinder blinder = new Blinder(run, keepers, round, id);
     ByteBuffer start =
-        otherStart.orElseGet(() -> StartModel.digest(mask, modelBefore(round).parameters()));
+        otherStart.orElseGet(() -> StartModel.digest(mask, modelBefore(round).weights().values()));
     UpdateSubmitted statement =
         UpdateSubmitted.newBuilder()
             .setRunId(run.id())

@@ -2,9 +2,10 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.encoding.ZeroRuns;
+import io.coppice.common.encoding.Encoding;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.TrainingPlan;
@@ -18,6 +19,7 @@ import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contribution;
 import io.coppice.schemas.Contributor;
+import io.coppice.schemas.LayerMask;
 import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.LongSums;
 import io.coppice.schemas.MaskPublished;
@@ -32,12 +34,15 @@ import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.system.RunLog.At;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -237,26 +242,35 @@ final class Proof {
   }
 
   /** The weights in the log. Checks each tensor against its digest in the definition. */
-  private float[] weightsOfTheDefinition() {
+  private Weights weightsOfTheDefinition() {
     List<CheckpointShard> shards =
         log.models().stream().sorted(Comparator.comparing(CheckpointShard::getShard)).toList();
+    List<LayerMask> layers = shards.getLast().getLayers();
+    Mask mask =
+        layers.isEmpty() ? Mask.full(run.layout()) : LogTensors.fromLog(run.layout(), layers);
     ByteBuffer all =
-        ByteBuffer.allocate(Float.BYTES * run.layout().size()).order(ByteOrder.LITTLE_ENDIAN);
-    for (CheckpointShard shard : shards) {
-      for (float value : ZeroRuns.decodeFloats(shard.getValues(), shard.getValueCount())) {
-        all.putFloat(value);
-      }
-    }
+        ByteBuffer.allocate(Float.BYTES * mask.activeParameters()).order(ByteOrder.LITTLE_ENDIAN);
+    shards.forEach(shard -> all.put(shard.getValues().duplicate()));
+    assertThat(all.remaining()).isZero();
+
     int from = 0;
+    Iterator<LayerMask> next = layers.iterator();
     for (TensorDefinition tensor : run.definition().getModel().getTensors()) {
-      int bytes = Float.BYTES * tensor.getShape().stream().reduce(1, (a, b) -> a * b);
-      assertThat(ContentDigest.ofBytes(all.slice(from, bytes))).isEqualTo(tensor.getSha256());
+      LayerMask layer = tensor.getPrunable() && next.hasNext() ? next.next() : null;
+      int size = tensor.getShape().stream().reduce(1, (a, b) -> a * b);
+      int bytes = Float.BYTES * (size - tensor.getPruned());
+      MessageDigest sha256 = ContentDigest.newSha256();
+      if (tensor.getPruned() > 0) {
+        sha256.update(layer.getBitmap().duplicate());
+      }
+      sha256.update(all.slice(from, bytes));
+      assertThat(ByteBuffer.wrap(sha256.digest())).isEqualTo(tensor.getSha256());
       from += bytes;
     }
-    assertThat(from).isEqualTo(all.capacity()).isEqualTo(all.position());
-    float[] parameters = new float[run.layout().size()];
-    all.flip().asFloatBuffer().get(parameters);
-    return parameters;
+    assertThat(from).isEqualTo(all.capacity());
+    Weights weights = Weights.zeros(mask);
+    all.flip().asFloatBuffer().get(weights.values());
+    return weights;
   }
 
   private void everyMaskAndCheckpointFollows() {
@@ -266,13 +280,16 @@ final class Proof {
     assertThat(log.masks())
         .extracting(MaskPublished::getVersion)
         .containsExactlyElementsOf(IntStream.range(0, log.masks().size()).boxed().toList());
-    float[] parameters =
+    Weights initial =
         run.definition().getModel() == null ? InitialModel.ofSeed(run) : weightsOfTheDefinition();
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
-    Mask mask = policy.initialMask(run, parameters);
+    Mask mask = policy.initialMask(run, initial);
+    // Unlike the services, the proof works on all parameters.
+    float[] parameters = initial.dense();
+    forgetPruned(parameters, mask);
     Decider decider = policy.begin(run);
     assertThat(log.masks().getFirst().getLayers()).isEqualTo(LogTensors.toLog(mask));
-    isTheCheckpoint(0, parameters);
+    isTheCheckpoint(0, mask, joined(parameters, mask, new float[0][], new float[0]));
     float[][] moments = new float[run.momentsPerParameter()][parameters.length];
     float[] usual = new float[run.skipsLongSums() ? 1 : 0];
     for (RoundClosed round : closed.values()) {
@@ -282,7 +299,11 @@ final class Proof {
       if (usual.length > 0 && isTooLong(round.getRound(), active, mask, before, usual)) {
         Arrays.fill(active, 0);
       }
-      mask.scatterAdd(step(round.getRound(), active, mask, moments), parameters);
+      float[] step = step(round.getRound(), active, mask, moments);
+      int[] places = activeIndexes(mask);
+      for (int k = 0; k < places.length; k++) {
+        parameters[places[k]] += step[k];
+      }
       indexes(tensor -> tensor.role() == ParameterTensor.Role.RUNNING_VARIANCE).stream()
           .forEach(i -> parameters[i] = Math.max(parameters[i], 0x1p-126f));
       int next = round.getRound() + 1;
@@ -295,14 +316,12 @@ final class Proof {
         assertThat(published.getLayers()).isEqualTo(LogTensors.toLog(decided));
         assertThat(published.getActiveParameters()).isEqualTo(decided.activeParameters());
         mask = decided;
-        if (run.startsSparse()) {
-          mask.zeroPruned(parameters);
-        }
+        forgetPruned(parameters, mask);
         for (float[] moment : moments) {
-          mask.zeroPruned(moment);
+          zeroPruned(moment, mask);
         }
       }
-      isTheCheckpoint(next, next > 0 ? joined(parameters, moments, usual) : parameters);
+      isTheCheckpoint(next, mask, joined(parameters, mask, moments, usual));
     }
     assertThat(maskByRound.keySet()).containsExactly(0);
   }
@@ -314,7 +333,7 @@ final class Proof {
     for (int i : activeIndexes(mask)) {
       all[i] = logged[next[precise.get(i) ? 0 : 1]++];
     }
-    return mask.gather(all);
+    return gather(all, mask);
   }
 
   private BitSet indexes(Predicate<ParameterTensor> which) {
@@ -335,8 +354,7 @@ final class Proof {
     LocalTraining training = run.definition().getTraining();
     boolean trustsFirst = training.getLongSums() == LongSums.SKIP_LATER;
     boolean own = run.allowsOwnLoops();
-    float[] delta = new float[model.length];
-    mask.scatterAdd(mean, delta);
+    float[] delta = new Weights(mask, mean).dense();
     double p = training.getLearningRate() * training.getLocalSteps();
     double length = norm(delta, true);
     double f = own ? norm(model, true) / 5 : 0.1 * p;
@@ -386,19 +404,40 @@ final class Proof {
     return step;
   }
 
-  private int[] activeIndexes(Mask mask) {
-    float[] factors = mask.factors();
-    return IntStream.range(0, factors.length).filter(i -> factors[i] == 1).toArray();
+  private static int[] activeIndexes(Mask mask) {
+    return mask.spans().stream()
+        .flatMapToInt(span -> span.stream().map(i -> span.tensor().offset() + i))
+        .toArray();
   }
 
-  private static float[] joined(float[] parameters, float[][] moments, float[] usual) {
-    float[] all =
-        Arrays.copyOf(parameters, parameters.length * (1 + moments.length) + usual.length);
-    System.arraycopy(usual, 0, all, all.length - usual.length, usual.length);
-    for (int m = 0; m < moments.length; m++) {
-      System.arraycopy(moments[m], 0, all, (m + 1) * parameters.length, parameters.length);
+  private static float[] gather(float[] all, Mask mask) {
+    FloatBuffer active = FloatBuffer.allocate(mask.activeParameters());
+    IntStream.of(activeIndexes(mask)).forEach(i -> active.put(all[i]));
+    return active.array();
+  }
+
+  private static void zeroPruned(float[] all, Mask mask) {
+    float[] before = all.clone();
+    Arrays.fill(all, 0);
+    IntStream.of(activeIndexes(mask)).forEach(i -> all[i] = before[i]);
+  }
+
+  private void forgetPruned(float[] parameters, Mask mask) {
+    if (!run.keepsPrunedValues()) {
+      zeroPruned(parameters, mask);
     }
-    return all;
+  }
+
+  /** The values of a checkpoint. */
+  private float[] joined(float[] parameters, Mask mask, float[][] moments, float[] usual) {
+    float[] head = run.keepsPrunedValues() ? parameters : gather(parameters, mask);
+    FloatBuffer all =
+        FloatBuffer.allocate(head.length + moments.length * mask.activeParameters() + usual.length);
+    all.put(head);
+    for (float[] moment : moments) {
+      all.put(gather(moment, mask));
+    }
+    return all.put(usual).array();
   }
 
   private RoundOutcome outcome(
@@ -408,14 +447,22 @@ final class Proof {
       float[] before,
       float[] active,
       float[] parameters) {
-    float[] delta = new float[parameters.length];
-    mask.scatterAdd(active, delta);
+
     float[] upload =
         round.getImportance()
             ? joined(round.getRound(), ShardKind.IMPORTANCE, run.layout().size())
             : null;
     return new FoldedRound(
-            round, mask, before, parameters, delta, upload, published.getCost(), null, null, null)
+            round,
+            mask,
+            new Weights(mask, gather(before, mask)),
+            new Weights(mask, gather(parameters, mask)),
+            new Weights(mask, active),
+            upload,
+            published.getCost(),
+            null,
+            null,
+            null)
         .outcome(run);
   }
 
@@ -437,14 +484,15 @@ final class Proof {
   }
 
   /** Compares the checkpoint before a round with the model, if there is one. */
-  private void isTheCheckpoint(int round, float[] values) {
+  private void isTheCheckpoint(int round, Mask mask, float[] values) {
     List<CheckpointShard> shards =
         log.checkpoints().stream().filter(c -> c.getRound() == round).toList();
     for (CheckpointShard shard : shards) {
       assertThat(shard.getDigest()).isEqualTo(ContentDigest.of(shard));
+      assertThat(shard.getActiveParameters()).isEqualTo(mask.activeParameters());
       int from = run.shards().from(shard.getShard());
       assertThat(shard.getValues())
-          .isEqualTo(ZeroRuns.encodeFloats(values, from, shard.getValueCount()));
+          .isEqualTo(Encoding.FLOAT32.encode(values, from, shard.getValueCount()));
     }
     if (!shards.isEmpty()) {
       assertThat(shards.stream().mapToInt(CheckpointShard::getShard).distinct().toArray())

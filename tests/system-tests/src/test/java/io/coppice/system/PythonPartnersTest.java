@@ -147,8 +147,7 @@ class PythonPartnersTest {
         .varying("pruned")
         .assertPrinted(output("clinic-1"));
     RunModel model = RunModels.newest(cluster.kafka(), run).orElseThrow();
-    float[] pruned = model.parameters().clone();
-    model.mask().zeroPruned(pruned);
+    float[] pruned = model.weights().dense();
     assertThat(WeightsFile.read(directory.resolve("clinic-3/trained.npz")).parameters())
         .isEqualTo(pruned);
 

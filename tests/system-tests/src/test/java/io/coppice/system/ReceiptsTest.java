@@ -227,7 +227,8 @@ class ReceiptsTest {
   private float[] accept() throws InterruptedException {
     return Lineage.replay(log, run, LAST, Optional.empty(), Lineage.Updates.UNSIGNED, 1)
         .model()
-        .parameters();
+        .weights()
+        .dense();
   }
 
   private void assertRefused() {

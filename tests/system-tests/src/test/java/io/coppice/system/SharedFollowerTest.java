@@ -14,8 +14,11 @@ import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.Participation;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.Topic;
+import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -79,7 +82,7 @@ class SharedFollowerTest {
       try (SharedFollower third = group.follow(cluster.kafka(), run, late)) {
         assertThat(late.events).isEmpty();
         RunModel own = modelAfter(run, third);
-        assertThat(own.parameters()).isNotSameAs(last.parameters()).isEqualTo(last.parameters());
+        assertThat(own.weights()).isNotSameAs(last.weights()).isEqualTo(last.weights());
       }
     }
   }
@@ -130,13 +133,14 @@ class SharedFollowerTest {
     EventLog log = cluster.kafka();
     Checkpoints.Checkpoint last = Checkpoints.newest(log, run).orElseThrow();
     float[] zeros = new float[last.values().length];
+    MaskPublished mask = cluster.log(run).masks().get(last.maskVersion());
     String topic = log.cluster().name(Topic.CHECKPOINTS);
     try (var producer =
         new KafkaProducer<>(
             log.cluster().kafka(), new StringSerializer(), new ByteArraySerializer())) {
       int partitions = producer.partitionsFor(topic).size();
       for (CheckpointShard shard :
-          Checkpoints.cut(run, 3, last.maskVersion(), zeros, last.aggregatePositions())) {
+          Checkpoints.cut(run, 3, mask, zeros, last.aggregatePositions())) {
         producer.send(
             new ProducerRecord<>(
                 topic,
@@ -157,7 +161,11 @@ class SharedFollowerTest {
   private static TrainingPlan finishWithCheckpoints(LocalCluster cluster, String id)
       throws InterruptedException {
     Participation one = new Participation(1, 1, Definitions.NO_DEADLINE, null);
-    TrainingPlan run = cluster.define(TestRuns.tiny(id, 3, one).setCheckpointEvery(1).build());
+    TrainingRun.Builder definition = TestRuns.tiny(id, 3, one).setCheckpointEvery(1);
+    // Followers guess the longest checkpoint. Without moments, those of prunefl never shrink.
+    definition.getTraining().setServerOptimiser(ServerOptimiser.PLAIN);
+    definition.getTraining().setServerMomentum(0);
+    TrainingPlan run = cluster.define(definition.build());
     cluster.startAgent(run, "agent-0");
     cluster.finish(run);
     cluster.await(

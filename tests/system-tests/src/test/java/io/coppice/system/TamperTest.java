@@ -69,6 +69,7 @@ class TamperTest {
 
   private static MemoryEvidence original;
   private static String seal;
+  private static int shardOfMoments;
 
   @BeforeAll
   static void train(LocalCluster cluster) throws Exception {
@@ -93,6 +94,7 @@ class TamperTest {
         .extracting(UpdateRejected::getReason)
         .containsExactly(RejectReason.BAD_SIGNATURE);
     original = cluster.evidence(run);
+    shardOfMoments = run.shards().count(run.layout().size());
 
     Verification verified = original.verify();
     assertThat(verified.violation()).isEmpty();
@@ -137,7 +139,7 @@ class TamperTest {
     LogRecord mask = original.all(Topic.MASKS).getLast();
     LogRecord definition = original.all(Topic.RUNS).getFirst();
     LogRecord parameters = checkpoint(c -> c.getRound() == ROUNDS && c.getShard() == 7);
-    LogRecord optimiser = checkpoint(c -> c.getRound() == ROUNDS && c.getShard() == 100);
+    LogRecord optimiser = checkpoint(c -> c.getRound() == ROUNDS && c.getShard() == shardOfMoments);
     LogRecord early = checkpoint(c -> c.getRound() > 0 && c.getRound() < ROUNDS);
     Consumer<UpdateShard> bitOfUpdate = u -> flip(u.getValues(), 5);
     Consumer<AggregateShard> bitOfAggregate = a -> flip(a.getValues(), 9);
@@ -351,6 +353,8 @@ class TamperTest {
         List.of(
             c -> c.getAggregatePositions().removeLast(),
             c -> c.setValues(ByteBuffer.allocate(4)),
+            c -> c.setActiveParameters(c.getActiveParameters() - 1),
+            c -> c.setActiveParameters(Integer.MAX_VALUE),
             c -> c.setValueCount(Integer.MAX_VALUE));
     for (Consumer<CheckpointShard> forgery : forgeries) {
       MemoryEvidence log = original.copy();

@@ -90,7 +90,7 @@ class VerifyOnceTest {
     Path downloads = directory.resolve(name).resolve("record-cache");
     Stream.of(downloads.toFile().listFiles()).forEach(File::delete);
     assertThat(node.awaitParameters(log.run().id()))
-        .isEqualTo(RunModels.newest(cluster.kafka(), log.run()).orElseThrow().parameters());
+        .isEqualTo(RunModels.newest(cluster.kafka(), log.run()).orElseThrow().weights().dense());
     Stream<Object> rounds =
         Stream.of(Topic.UPDATES, Topic.AGGREGATES, Topic.MODELS)
             .flatMap(topic -> log.records(topic).stream())

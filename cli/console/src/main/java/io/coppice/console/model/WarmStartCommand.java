@@ -90,7 +90,7 @@ final class WarmStartCommand extends Subcommand {
     WarmStart.Result result = warmStart.train(plan, own, speed, out);
     TrainingPlan run = TrainingPlan.of(plan.named("warm-start"), 0);
     write(run, result);
-    out.println(WarmStart.describe(result.effort(), result.mask().density()));
+    out.println(WarmStart.describe(result.effort(), result.weights().mask().density()));
     out.printf(
         "A run from it knows only these classes: %s.%n", DataSpec.listed(run.dataSpec().classes()));
     out.println(Diagnostic.warning("warm-start-exposes-data", EXPOSURE));
@@ -124,8 +124,7 @@ final class WarmStartCommand extends Subcommand {
             run.architecture(),
             run.loss(),
             spec,
-            result.mask(),
-            result.parameters(),
+            result.weights(),
             EXPOSURE,
             List.of());
     UserError.writing(

@@ -1,11 +1,8 @@
 package io.coppice.console.tail;
 
 import io.coppice.common.encoding.Encoding;
-import io.coppice.common.encoding.ZeroRuns;
 import io.coppice.protocol.LogTensors;
-import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.TensorEncoding;
-import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 import org.apache.avro.generic.IndexedRecord;
@@ -36,13 +33,6 @@ record TensorFigures(int count, float min, float max, double norm, int nonZero) 
         FieldText.field(record, "valueCount") instanceof Integer named
             ? named
             : (int) (tensor.remaining() / encoding.bytesPerValue());
-    if (record instanceof CheckpointShard) {
-      boolean fits =
-          count >= 0
-              && count <= Topic.MAX_RECORD_BYTES / Float.BYTES
-              && ZeroRuns.areFloats(tensor, count);
-      return fits ? Optional.of(of(ZeroRuns.decodeFloats(tensor, count))) : Optional.empty();
-    }
     if (encoding.fault(tensor, count).isPresent()) {
       return Optional.empty();
     }

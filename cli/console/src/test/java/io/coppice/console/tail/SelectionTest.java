@@ -88,7 +88,10 @@ class SelectionTest {
         Arguments.of(5, aggregate(5, "agent-1")),
         Arguments.of(5, lateUpdate(5, "agent-1")),
         Arguments.of(5, mask(5).build()),
-        Arguments.of(5, new CheckpointShard(RUN, 5, 2, 0, 1, 1, floats(1), List.of(0L), digest(1))),
+        Arguments.of(
+            5,
+            new CheckpointShard(
+                RUN, 5, 2, 1, 0, 1, 1, floats(1), List.of(), List.of(0L), digest(1))),
         Arguments.of(5, metric(new RoundEvaluated(5, "evaluator", 1, 0.5, 1.0, 1.0, 0.1, null))),
         Arguments.of(-1, metric(new RoundEvaluated(-1, "evaluator", 1, 0.5, 1.0, 1.0, 0.1, null))),
         Arguments.of(5, new Tick(RUN, 5)));

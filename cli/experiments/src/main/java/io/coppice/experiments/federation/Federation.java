@@ -165,12 +165,12 @@ public final class Federation implements AutoCloseable {
     out.flush();
     WarmStart.Result result = warmStart.get().train(plan, data.ofWarmStart(run), data.link(), out);
     out.println(
-        WarmStart.describe(result.effort(), result.mask().density())
+        WarmStart.describe(result.effort(), result.weights().mask().density())
             + " All scores and times include it.");
     TrainingPlan warm = TrainingPlan.of(result.begin(plan.named(id)), 0);
     return define(
         warm.definition(),
-        partitions -> InitialModel.toLog(warm, result.parameters(), partitions),
+        partitions -> InitialModel.toLog(warm, result.weights(), partitions),
         place,
         option);
   }

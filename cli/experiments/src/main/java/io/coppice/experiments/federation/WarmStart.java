@@ -5,6 +5,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.CostProfiler;
@@ -18,6 +19,7 @@ import io.coppice.run.ClientUpdate;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.RoundTraffic;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.CostProfile;
 import io.coppice.schemas.LocalTraining;
@@ -58,13 +60,12 @@ public record WarmStart(
   /**
    * A trained and pruned network.
    *
-   * @param parameters in layout order; exactly the pruned weights are 0
+   * @param weights none of the active ones is 0, so that a file shows the mask
    */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  public record Result(float[] parameters, Mask mask, WarmStartEffort effort) {
+  public record Result(Weights weights, WarmStartEffort effort) {
     /** Returns a copy of a definition that starts from these weights. */
     TrainingRun begin(TrainingRun run) {
-      ModelDefinition model = ImportedNetwork.toLog(mask.layout(), parameters);
+      ModelDefinition model = ImportedNetwork.toLog(weights);
       model.setBuiltIn(ImportedNetwork.isBuiltIn(run));
       model.setOnnx(model.getBuiltIn() ? null : run.getModel().getOnnx());
       model.setWarmStart(effort);
@@ -132,13 +133,13 @@ public record WarmStart(
     CostModel cost = cost(run, link);
     InitialPruner.Config config = config(run, own.size());
     Tally tally = new Tally(run, out);
-    InitialPruner.Result found;
+    Weights found;
     try {
       found =
           new InitialPruner(run.architecture(), run.loss(), config)
               .prune(
                   own,
-                  plan.parameters().get().orElseGet(run::initialParameters),
+                  plan.imported().get().orElseGet(() -> InitialModel.ofSeed(run)),
                   cost,
                   run.definition().getSeed(),
                   tally);
@@ -154,10 +155,9 @@ public record WarmStart(
               Figures.count(tally.rounds, "local round"),
               tally.accuracy));
     }
-    double upload = RoundTraffic.modelBytes(run, mask.density()) / link.bytesPerSecond();
+    double upload = RoundTraffic.initialBytes(run, mask.density()) / link.bytesPerSecond();
     return new Result(
-        Growth.marked(found.parameters(), mask),
-        mask,
+        Growth.marked(found),
         new WarmStartEffort(
             config.samples(), tally.rounds, tally.seconds() + upload, tally.estimatedSeconds));
   }

@@ -1,2 +1,2 @@
-/** A model as one flat vector. Layout, mask and shards say what its positions mean. */
+/** A model as a mask plus its active values. The layout says which tensors it has. */
 package io.coppice.common.model;

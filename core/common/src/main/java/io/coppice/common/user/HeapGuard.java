@@ -19,14 +19,29 @@ public final class HeapGuard {
    * @throws DataFormatException if they are not available, even after a garbage collection
    */
   public static void check(String where, long further) {
-    if (fits(used() + further)) {
-      return;
-    }
-    // Without a collection, most of what is used may be garbage, which is no reason to refuse.
-    long live = collectGarbage() ? used() : 0;
-    if (!fits(live + further)) {
+    if (!hasRoom(further)) {
       throw DataFormatException.tooLarge(where, null);
     }
+  }
+
+  /**
+   * Throws if something could not even fit into an empty heap.
+   *
+   * @param what the subject of a sentence
+   * @throws UserError not an {@link IllegalArgumentException}, because the input may be valid
+   */
+  public static void checkPossible(String what, long bytes) {
+    if (!fits(bytes)) {
+      throw UserError.failed(
+          "%s needs at least %,d MB of memory, but Java may use only %,d MB.",
+          what, bytes / 1_000_000, Runtime.getRuntime().maxMemory() / 1_000_000);
+    }
+  }
+
+  /** Whether this many more bytes are available, if necessary after a garbage collection. */
+  public static boolean hasRoom(long further) {
+    // Without a collection, most of what is used may be garbage, which is no reason to refuse.
+    return fits(used() + further) || fits((collectGarbage() ? used() : 0) + further);
   }
 
   /** Returns false if the JVM ignores the request, as with {@code -XX:+DisableExplicitGC}. */

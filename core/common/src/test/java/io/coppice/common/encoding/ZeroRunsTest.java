@@ -3,56 +3,78 @@ package io.coppice.common.encoding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.nio.ByteBuffer;
-import java.util.Arrays;
-import java.util.BitSet;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.ParameterLayout;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import net.jqwik.api.constraints.IntRange;
+import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ZeroRunsTest {
 
+  private static Mask.Span span(int count, int... active) {
+    ParameterLayout layout = ParameterLayout.builder().weight("w", List.of(1, count)).build();
+    return Mask.of(layout, new int[][] {active}).span(0);
+  }
+
   @ParameterizedTest
-  @CsvSource({"0", "0.0001", "0.005", "0.1", "0.13", "0.79", "0.81", "1"})
-  void masksAndModelsKeepTheirBitsAndCostWhatIsActive(double density) {
+  @CsvSource({"0", "0.0001", "0.005", "0.1", "0.13", "0.79", "1"})
+  void masksKeepTheirBitsAndCostWhatIsActive(double density) {
     Random random = new Random(1);
     int count = 200_003;
-    float[] values = new float[count];
-    BitSet bits = new BitSet();
-    IntStream.range(0, count).filter(_ -> random.nextDouble() < density).forEach(bits::set);
-    bits.stream().forEach(i -> values[i] = i % 7 == 0 ? -0f : random.nextFloat(1, 2));
-    byte[] bitmap = Arrays.copyOf(bits.toByteArray(), Math.ceilDiv(count, 8));
+    Mask.Span active =
+        span(count, IntStream.range(0, count).filter(_ -> random.nextDouble() < density).toArray());
 
-    byte[] mask = ZeroRuns.encodeBits(bitmap);
-    ByteBuffer model = ZeroRuns.encodeFloats(values, 0, count);
+    byte[] bytes = ZeroRuns.encode(active);
 
-    assertThat(ZeroRuns.decodeBits(mask, count)).isEqualTo(bitmap);
-    assertThat(ZeroRuns.decodeFloats(model, count)).isEqualTo(values);
-    double runs = 1.1 * bits.cardinality() * ZeroRuns.bytesPerRun(density);
-    assertThat(mask.length).isLessThanOrEqualTo((int) Math.min(bitmap.length, runs));
-    assertThat(model.remaining())
-        .isLessThanOrEqualTo((int) Math.min(4 * count, runs + 4 * bits.cardinality()));
+    assertThat(ZeroRuns.decode(bytes, count)).isEqualTo(active.indexes());
+    double runs = 1.1 * active.length() * ZeroRuns.bytesPerRun(density);
+    assertThat(bytes.length).isLessThanOrEqualTo((int) Math.min(Math.ceilDiv(count, 8), runs));
   }
 
   @Test
-  void theExampleOfTheLogFormatHolds() {
-    float[] values = new float[400];
-    values[2] = 1;
-    values[303] = -2;
-    assertThat(ZeroRuns.encodeFloats(values, 0, 400).array())
-        .asHexString()
-        .isEqualTo("020000803FAC02000000C0");
+  void runsAreWrittenOnlyIfTheyAreShorterThanTheBitmap() {
+    assertThat(ZeroRuns.encode(span(400, 2, 303))).asHexString().isEqualTo("02AC02");
+    assertThat(ZeroRuns.encode(span(16, 9))).asHexString().isEqualTo("09");
+    assertThat(ZeroRuns.encode(span(16, 1, 10))).asHexString().isEqualTo("0204");
   }
 
   @ParameterizedTest
-  @CsvSource({"640000803f", "630000803f000000803f", "80", "ffffffff7f0000803f", "808080808000"})
-  void runsBeyondTheEndAndIncompleteOnesAreRefused(String hex) {
-    byte[] bytes = HexFormat.of().parseHex(hex);
-    assertThat(ZeroRuns.areFloats(ByteBuffer.wrap(bytes), 100)).isFalse();
-    assertThatThrownBy(() -> ZeroRuns.decodeBits(bytes, 100))
-        .isInstanceOf(IllegalArgumentException.class);
+  @CsvSource({
+    "64, beyond the last entry",
+    "6300, beyond the last entry",
+    "ffffffff7f, beyond the last entry",
+    "80, incomplete",
+    "808080808000, incomplete",
+    "00000000000000000000000010, a bit beyond its 100 weights",
+    "0000000000000000000000000000, 100 weights need 13"
+  })
+  void invalidBytesAreRefused(String hex, String message) {
+    assertThatThrownBy(() -> ZeroRuns.decode(HexFormat.of().parseHex(hex), 100))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining(message);
+  }
+
+  @Property
+  void anyBytesAreRefusedOrGiveAValidMask(
+      @ForAll @Size(max = 8) byte[] bytes, @ForAll @IntRange(min = 1) int count) {
+    int[] indexes;
+    try {
+      indexes = ZeroRuns.decode(bytes, count);
+    } catch (IllegalArgumentException _) {
+      return;
+    }
+    if (indexes != null) {
+      assertThat(indexes).isSorted().doesNotHaveDuplicates();
+      assertThat(IntStream.of(indexes).allMatch(i -> i >= 0 && i < count)).isTrue();
+      assertThat(indexes.length).isLessThanOrEqualTo(Byte.SIZE * bytes.length);
+    }
   }
 }

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.ForAll;
@@ -18,46 +20,77 @@ import org.junit.jupiter.api.Test;
 class MaskTest {
 
   @Property
-  void bitmapsRoundTrip(@ForAll("masks") Mask mask) {
-    List<byte[]> bitmaps = new ArrayList<>();
-    for (int l = 0; l < mask.layout().prunable().size(); l++) {
-      bitmaps.add(mask.bitmap(l));
-      BitSet active = mask.bits(l);
-      assertThat(bitmaps.get(l)).hasSize((mask.layout().prunable().get(l).size() + 7) / 8);
-      for (int i = 0; i < mask.layout().prunable().get(l).size(); i++) {
-        assertThat((bitmaps.get(l)[i / 8] >> (i % 8) & 1) == 1).isEqualTo(active.get(i));
-      }
-    }
-    assertThat(Mask.ofBitmaps(mask.layout(), bitmaps)).isEqualTo(mask);
+  void bitsAndIndexesRoundTrip(@ForAll("masks") Mask mask) {
+    int layers = mask.layout().prunable().size();
+    int[][] indexes = new int[layers][];
+    Arrays.setAll(indexes, l -> mask.bits(l).stream().toArray());
+
+    assertThat(Mask.of(mask.layout(), indexes)).isEqualTo(mask).hasSameHashCodeAs(mask);
+    assertThat(Mask.of(mask.layout(), IntStream.range(0, layers).mapToObj(mask::bits).toList()))
+        .isEqualTo(mask);
   }
 
   @Property
-  void scatterAddReversesGather(@ForAll("masks") Mask mask) {
-    float[] parameters = new float[mask.layout().size()];
-    for (int i = 0; i < parameters.length; i++) {
-      parameters[i] = i + 1;
+  void spansListTheActiveParametersInLayoutOrder(@ForAll long seed) {
+    SplitMix64 random = new SplitMix64(seed);
+    ParameterLayout layout = layout(random);
+    List<BitSet> layers = bits(layout, random);
+    Mask mask = Mask.of(layout, layers);
+    int next = 0;
+    for (ParameterTensor tensor : layout.tensors()) {
+      int layer = layout.prunable().indexOf(tensor);
+      IntPredicate isActive = i -> layer < 0 || layers.get(layer).get(i);
+      Mask.Span span = mask.span(tensor);
+      assertThat(span.from()).isEqualTo(next);
+      int rank = 0;
+      for (int i = 0; i < tensor.size(); i++) {
+        assertThat(span.rank(i)).isEqualTo(rank);
+        assertThat(span.contains(i)).isEqualTo(isActive.test(i));
+        if (isActive.test(i)) {
+          assertThat(span.index(rank++)).isEqualTo(i);
+        }
+      }
+      assertThat(span.rank(tensor.size())).isEqualTo(rank).isEqualTo(span.length());
+      assertThat(span.isFull()).isEqualTo(rank == tensor.size());
+      next = span.to();
     }
-    float[] factors = mask.factors();
-    float[] expected = new float[parameters.length];
-    for (int i = 0; i < expected.length; i++) {
-      expected[i] = factors[i] * parameters[i];
-    }
+    assertThat(mask.activeParameters()).isEqualTo(next);
+  }
 
-    float[] active = mask.gather(parameters);
-    assertThat(active).hasSize(mask.activeParameters()).doesNotContain(0).isSorted();
-    float[] scattered = new float[parameters.length];
-    mask.scatterAdd(active, scattered);
-    assertThat(scattered).isEqualTo(expected);
-    mask.scatterAdd(active, scattered);
-    assertThat(mask.gather(scattered)).isEqualTo(doubled(active));
-    mask.zeroPruned(parameters);
-    assertThat(parameters).isEqualTo(expected);
+  @Property
+  void filterAndGrowthMatchBitSets(@ForAll("masks") Mask mask, @ForAll long seed) {
+    List<BitSet> others = bits(mask.layout(), new SplitMix64(seed));
+
+    Mask both = mask.filter(l -> others.get(l)::get);
+    int[] grown = mask.grownSince(Mask.of(mask.layout(), others));
+
+    for (int l = 0; l < others.size(); l++) {
+      BitSet expected = mask.bits(l);
+      expected.and(others.get(l));
+      assertThat(both.bits(l)).isEqualTo(expected);
+      assertThat(grown[l]).isEqualTo(mask.kept(l) - expected.cardinality());
+    }
+  }
+
+  @Property
+  void selectMapsAMaskOfThePackedLayoutBack(@ForAll("masks") Mask mask, @ForAll long seed) {
+    ParameterLayout packed = mask.packed();
+    List<BitSet> ranks = bits(packed, new SplitMix64(seed));
+
+    assertThat(packed.tensors().stream().map(ParameterTensor::offset).toList())
+        .isEqualTo(mask.spans().stream().map(Mask.Span::from).toList());
+    assertThat(packed.size()).isEqualTo(mask.activeParameters());
+    assertThat(mask.select(Mask.full(packed))).isEqualTo(mask);
+    assertThat(mask.select(Mask.of(packed, ranks)))
+        .isEqualTo(mask.filter(l -> i -> ranks.get(l).get(mask.span(l).rank(i))));
   }
 
   @Property
   void countsAndDensitiesMatchTheBits(@ForAll("masks") Mask mask) {
     ParameterLayout layout = mask.layout();
-    float[] factors = mask.factors();
+    float[] ones = new float[layout.size()];
+    Arrays.fill(ones, 1);
+    float[] factors = Weights.ofDense(mask, ones).dense();
     int kept = 0;
     for (int l = 0; l < layout.prunable().size(); l++) {
       ParameterTensor tensor = layout.prunable().get(l);
@@ -94,27 +127,29 @@ class MaskTest {
   }
 
   @Test
-  void rejectsBitmapsOfTheWrongLength() {
-    ParameterLayout layout = ParameterLayout.builder().weight("w", List.of(1, 9)).build();
-    BitSet tenth = new BitSet();
-    tenth.set(9);
-    assertThatThrownBy(() -> Mask.of(layout, List.of(tenth)))
-        .hasMessage("The mask of layer w has a bit beyond its 9 weights.");
+  void indexesMustAscendStrictlyWithinTheirLayer() {
+    ParameterLayout layout = ParameterLayout.builder().weight("w", List.of(1, 3)).build();
+    // Three indexes must not pass for a full layer.
+    for (int[] indexes : new int[][] {{3}, {-1}, {1, 1}, {2, 0}, {0, 0, 2}, {0, 1, 2, 3}}) {
+      assertThatThrownBy(() -> Mask.of(layout, new int[][] {indexes}))
+          .hasMessage("The active weights of layer w must ascend strictly, from 0 to at most 2.");
+    }
+    assertThatThrownBy(() -> Mask.of(layout, List.of(BitSet.valueOf(new byte[] {8}))))
+        .hasMessageEndingWith("from 0 to at most 2.");
     assertThatThrownBy(() -> Mask.of(layout, List.of()))
         .hasMessage("A mask needs 1 layers, not 0.");
-    assertThatThrownBy(() -> Mask.ofBitmaps(layout, List.of(new byte[1])))
-        .hasMessage("The bitmap of layer w has 1 bytes, but 9 weights need 2.");
-    assertThatThrownBy(() -> Mask.ofBitmaps(layout, List.of(new byte[] {0, 4})))
-        .hasMessage("The mask of layer w has a bit beyond its 9 weights.");
   }
 
   @Provide
   Arbitrary<Mask> masks() {
-    return Arbitraries.longs().map(MaskTest::mask);
+    return Arbitraries.longs().map(SplitMix64::new).map(random -> mask(layout(random), random));
   }
 
-  private static Mask mask(long seed) {
-    SplitMix64 random = new SplitMix64(seed);
+  static Mask mask(ParameterLayout layout, SplitMix64 random) {
+    return Mask.of(layout, bits(layout, random));
+  }
+
+  static ParameterLayout layout(SplitMix64 random) {
     ParameterLayout.Builder builder = ParameterLayout.builder();
     int layers = 1 + random.nextInt(4);
     for (int l = 0; l < layers; l++) {
@@ -130,7 +165,10 @@ class MaskTest {
         }
       }
     }
-    ParameterLayout layout = builder.build();
+    return builder.build();
+  }
+
+  private static List<BitSet> bits(ParameterLayout layout, SplitMix64 random) {
     List<BitSet> bits = new ArrayList<>();
     for (ParameterTensor tensor : layout.prunable()) {
       double density = random.nextInt(5) / 4.0;
@@ -140,14 +178,6 @@ class MaskTest {
       }
       bits.add(layer);
     }
-    return Mask.of(layout, bits);
-  }
-
-  private static float[] doubled(float[] values) {
-    float[] doubled = new float[values.length];
-    for (int i = 0; i < values.length; i++) {
-      doubled[i] = 2 * values[i];
-    }
-    return doubled;
+    return bits;
   }
 }

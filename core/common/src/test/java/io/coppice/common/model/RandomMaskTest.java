@@ -2,6 +2,7 @@ package io.coppice.common.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.common.random.SplitMix64;
 import java.util.BitSet;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -41,6 +42,38 @@ class RandomMaskTest {
       assertThat((double) count)
           .isBetween(0.3 * seeds - 6 * deviation, 0.3 * seeds + 6 * deviation);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 1", "7, 64", "150, 3850"})
+  void grownWeightsAreNewAndNotExcluded(int conv, int fc) {
+    Mask excluded = RandomMask.of(LAYOUT, 0.5, 1);
+    Mask mask = excluded.filter(_ -> i -> i % 3 == 0);
+    int[] counts = {conv, fc};
+
+    Mask grown = RandomMask.grown(mask, counts, excluded, new int[] {1, 0}, new SplitMix64(1));
+
+    assertThat(mask.grownSince(grown)).containsOnly(0);
+    assertThat(grown.grownSince(mask)).isEqualTo(counts);
+    assertThat(grown.grownSince(excluded)).isEqualTo(counts);
+  }
+
+  /** Auditors repeat the draws, so the use of the generator must never change. */
+  @Test
+  void grownWeightsAreTheFirstFreeOnesThatTheGeneratorNames() {
+    Mask mask = RandomMask.of(LAYOUT, 0.2, 1);
+    int[] counts = {100, 500};
+    int[] order = {1, 0};
+    SplitMix64 random = new SplitMix64(2);
+    List<BitSet> expected = List.of(mask.bits(0), mask.bits(1));
+    for (int l : order) {
+      while (expected.get(l).cardinality() < mask.kept(l) + counts[l]) {
+        expected.get(l).set(random.nextInt(LAYOUT.prunable().get(l).size()));
+      }
+    }
+
+    assertThat(RandomMask.grown(mask, counts, mask, order, new SplitMix64(2)))
+        .isEqualTo(Mask.of(LAYOUT, expected));
   }
 
   @Test

@@ -103,8 +103,7 @@ final class ScalarKernels implements Kernels {
         matrix,
         new Range(0, matrix.blocks()),
         rows,
-        (row, k) ->
-            addRun(matrix.values()[k], x, matrix.columns()[k] * batch, y, row * batch, batch));
+        (row, column, k) -> addRun(matrix.values()[k], x, column * batch, y, row * batch, batch));
   }
 
   @Override
@@ -120,8 +119,8 @@ final class ScalarKernels implements Kernels {
         matrix,
         blocks,
         new Range(0, matrix.rows()),
-        (row, k) -> {
-          int p = matrix.columns()[k] * batch;
+        (row, column, k) -> {
+          int p = column * batch;
           if (xGradient != null) {
             addRun(matrix.values()[k], yGradient, row * batch, xGradient, p, batch);
           }
@@ -130,7 +129,7 @@ final class ScalarKernels implements Kernels {
   }
 
   private interface WeightVisitor {
-    void visit(int row, int k);
+    void visit(int row, int column, int k);
   }
 
   private static void forEachWeight(
@@ -139,7 +138,7 @@ final class ScalarKernels implements Kernels {
       for (int row = rows.from(); row < rows.to(); row++) {
         int segment = block * matrix.rows() + row;
         for (int k = matrix.start(segment); k < matrix.end(segment); k++) {
-          visitor.visit(row, k);
+          visitor.visit(row, matrix.firstColumn(segment) + matrix.columns()[k], k);
         }
       }
     }

@@ -7,12 +7,12 @@ import java.util.Arrays;
  * columns, so that a block's inputs and gradients stay in the first-level cache while all rows use
  * them.
  *
- * <p>A column index takes two bytes. That saves a quarter of the memory traffic, which limits the
- * speed.
+ * <p>A column index counts from the start of its block, so that it fits into two bytes. That saves
+ * a quarter of the memory traffic, which limits the speed.
  */
 public final class SparseMatrix {
 
-  public static final int MAX_COLUMNS = 1 << Character.SIZE;
+  private static final int MAX_COLUMNS_A_BLOCK = 1 << Character.SIZE;
 
   /** The number of input floats that fit into the L1 cache together with their gradients. */
   private static final int FLOATS_A_BLOCK = 2560;
@@ -24,6 +24,7 @@ public final class SparseMatrix {
   private static final int WEIGHTS_A_BLOCK = 48;
 
   private final int rows;
+  private final int columnsABlock;
   private final int[] starts;
   private final char[] columns;
   private final float[] values;
@@ -34,7 +35,7 @@ public final class SparseMatrix {
    * A matrix in blocks, for training.
    *
    * @param rows outputs of the layer
-   * @param columns inputs of the layer, at most {@link #MAX_COLUMNS}
+   * @param columns inputs of the layer
    * @param active index of every active weight in the row-major matrix, ascending
    * @param batch samples that are computed at a time
    */
@@ -46,17 +47,19 @@ public final class SparseMatrix {
   }
 
   /**
-   * Creates a matrix without blocks, for inference. The arguments are those of {@link #inBlocks}.
+   * Creates a matrix with as few blocks as possible, for inference. The arguments are those of
+   * {@link #inBlocks}.
    */
-  public static SparseMatrix inOneBlock(int rows, int columns, int[] active) {
+  public static SparseMatrix inFewestBlocks(int rows, int columns, int[] active) {
     return new SparseMatrix(rows, columns, active, columns);
   }
 
-  private SparseMatrix(int rows, int columnCount, int[] active, int columnsABlock) {
+  private SparseMatrix(int rows, int columnCount, int[] active, int wantedWidth) {
     this.rows = rows;
+    this.columnsABlock = Math.min(wantedWidth, MAX_COLUMNS_A_BLOCK);
     this.starts = new int[Math.ceilDiv(columnCount, columnsABlock) * rows + 1];
     for (int index : active) {
-      starts[segment(index, columnCount, columnsABlock) + 1]++;
+      starts[segment(index, columnCount) + 1]++;
     }
     Arrays.parallelPrefix(starts, Integer::sum);
     this.columns = new char[active.length];
@@ -66,14 +69,14 @@ public final class SparseMatrix {
     int[] next = starts.clone();
     for (int rank = 0; rank < active.length; rank++) {
       int index = active[rank];
-      int k = next[segment(index, columnCount, columnsABlock)]++;
-      columns[k] = (char) (index % columnCount);
+      int k = next[segment(index, columnCount)]++;
+      columns[k] = (char) (index % columnCount % columnsABlock);
       indices[k] = index;
       ranks[k] = rank;
     }
   }
 
-  private int segment(int index, int columnCount, int columnsABlock) {
+  private int segment(int index, int columnCount) {
     return index % columnCount / columnsABlock * rows + index / columnCount;
   }
 
@@ -121,6 +124,12 @@ public final class SparseMatrix {
     return starts[segment + 1];
   }
 
+  /** The column at which a segment's block starts. */
+  int firstColumn(int segment) {
+    return segment / rows * columnsABlock;
+  }
+
+  /** For each of the {@link #values}, its column minus the {@link #firstColumn} of its segment. */
   char[] columns() {
     return columns;
   }

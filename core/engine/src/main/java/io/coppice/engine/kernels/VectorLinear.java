@@ -63,6 +63,7 @@ interface VectorLinear extends VectorRuns {
   private static void multiplySample(SparseMatrix m, int segment, float[] x, float[] y) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment);
     float[] values = m.values();
     int k = m.start(segment);
     int end = m.end(segment);
@@ -71,13 +72,13 @@ interface VectorLinear extends VectorRuns {
     float s2 = 0;
     float s3 = 0;
     for (; k + 4 <= end; k += 4) {
-      s0 = Math.fma(values[k], x[columns[k]], s0);
-      s1 = Math.fma(values[k + 1], x[columns[k + 1]], s1);
-      s2 = Math.fma(values[k + 2], x[columns[k + 2]], s2);
-      s3 = Math.fma(values[k + 3], x[columns[k + 3]], s3);
+      s0 = Math.fma(values[k], x[columns[k] + origin], s0);
+      s1 = Math.fma(values[k + 1], x[columns[k + 1] + origin], s1);
+      s2 = Math.fma(values[k + 2], x[columns[k + 2] + origin], s2);
+      s3 = Math.fma(values[k + 3], x[columns[k + 3] + origin], s3);
     }
     for (; k < end; k++) {
-      s0 = Math.fma(values[k], x[columns[k]], s0);
+      s0 = Math.fma(values[k], x[columns[k] + origin], s0);
     }
     y[row] = (s0 + s1) + (s2 + s3);
   }
@@ -86,6 +87,7 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] x, float[] y, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     int k = m.start(segment);
     int end = m.end(segment);
@@ -95,8 +97,8 @@ interface VectorLinear extends VectorRuns {
     FloatVector a1 = FloatVector.zero(S);
     FloatVector b1 = a1;
     for (; k + 2 <= end; k += 2) {
-      int p0 = columns[k] * batch + n;
-      int p1 = columns[k + 1] * batch + n;
+      int p0 = columns[k] * batch + origin;
+      int p1 = columns[k + 1] * batch + origin;
       FloatVector w0 = FloatVector.broadcast(S, values[k]);
       FloatVector w1 = FloatVector.broadcast(S, values[k + 1]);
       a0 = w0.fma(FloatVector.fromArray(S, x, p0), a0);
@@ -105,7 +107,7 @@ interface VectorLinear extends VectorRuns {
       b1 = w1.fma(FloatVector.fromArray(S, x, p1 + L), b1);
     }
     if (k < end) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       FloatVector w = FloatVector.broadcast(S, values[k]);
       a0 = w.fma(FloatVector.fromArray(S, x, p), a0);
       b0 = w.fma(FloatVector.fromArray(S, x, p + L), b0);
@@ -118,6 +120,7 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] x, float[] y, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     int k = m.start(segment);
     int end = m.end(segment);
@@ -132,10 +135,10 @@ interface VectorLinear extends VectorRuns {
     FloatVector q3 = q1;
     // Four independent chains of additions, so that none waits for another.
     for (; k + 4 <= end; k += 4) {
-      int p0 = columns[k] * batch + n;
-      int p1 = columns[k + 1] * batch + n;
-      int p2 = columns[k + 2] * batch + n;
-      int p3 = columns[k + 3] * batch + n;
+      int p0 = columns[k] * batch + origin;
+      int p1 = columns[k + 1] * batch + origin;
+      int p2 = columns[k + 2] * batch + origin;
+      int p3 = columns[k + 3] * batch + origin;
       float w0 = values[k];
       float w1 = values[k + 1];
       float w2 = values[k + 2];
@@ -150,7 +153,7 @@ interface VectorLinear extends VectorRuns {
       q3 = FloatVector.broadcast(Q, w3).fma(FloatVector.fromArray(Q, x, p3 + L), q3);
     }
     for (; k < end; k++) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       float w = values[k];
       a0 = FloatVector.broadcast(S, w).fma(FloatVector.fromArray(S, x, p), a0);
       q0 = FloatVector.broadcast(Q, w).fma(FloatVector.fromArray(Q, x, p + L), q0);
@@ -163,19 +166,20 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] x, float[] y, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     int k = m.start(segment);
     int end = m.end(segment);
     FloatVector a0 = FloatVector.fromArray(S, y, row * batch + n);
     FloatVector a1 = FloatVector.zero(S);
     for (; k + 2 <= end; k += 2) {
-      int p0 = columns[k] * batch + n;
-      int p1 = columns[k + 1] * batch + n;
+      int p0 = columns[k] * batch + origin;
+      int p1 = columns[k + 1] * batch + origin;
       a0 = FloatVector.broadcast(S, values[k]).fma(FloatVector.fromArray(S, x, p0), a0);
       a1 = FloatVector.broadcast(S, values[k + 1]).fma(FloatVector.fromArray(S, x, p1), a1);
     }
     if (k < end) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       a0 = FloatVector.broadcast(S, values[k]).fma(FloatVector.fromArray(S, x, p), a0);
     }
     a0.add(a1).intoArray(y, row * batch + n);
@@ -185,19 +189,20 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] x, float[] y, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     int k = m.start(segment);
     int end = m.end(segment);
     FloatVector a0 = FloatVector.fromArray(Q, y, row * batch + n);
     FloatVector a1 = FloatVector.zero(Q);
     for (; k + 2 <= end; k += 2) {
-      int p0 = columns[k] * batch + n;
-      int p1 = columns[k + 1] * batch + n;
+      int p0 = columns[k] * batch + origin;
+      int p1 = columns[k + 1] * batch + origin;
       a0 = FloatVector.broadcast(Q, values[k]).fma(FloatVector.fromArray(Q, x, p0), a0);
       a1 = FloatVector.broadcast(Q, values[k + 1]).fma(FloatVector.fromArray(Q, x, p1), a1);
     }
     if (k < end) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       a0 = FloatVector.broadcast(Q, values[k]).fma(FloatVector.fromArray(Q, x, p), a0);
     }
     a0.add(a1).intoArray(y, row * batch + n);
@@ -241,13 +246,14 @@ interface VectorLinear extends VectorRuns {
     int row = m.row(segment);
     int batch = 2 * HL + Q_LANES;
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch;
     float[] values = m.values();
     int end = m.end(segment);
     FloatVector g0 = FloatVector.fromArray(H, yGradient, row * batch);
     FloatVector g1 = FloatVector.fromArray(H, yGradient, row * batch + HL);
     FloatVector h = FloatVector.fromArray(Q, yGradient, row * batch + 2 * HL);
     for (int k = m.start(segment); k < end; k++) {
-      int p = columns[k] * batch;
+      int p = columns[k] * batch + origin;
       float w = values[k];
       FloatVector v = FloatVector.broadcast(H, w);
       FloatVector t = g0.mul(FloatVector.fromArray(H, x, p));
@@ -293,10 +299,11 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] yGradient, float[] xGradient) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment);
     float[] values = m.values();
     int end = m.end(segment);
     for (int k = m.start(segment); k < end; k++) {
-      xGradient[columns[k]] += yGradient[row] * values[k];
+      xGradient[columns[k] + origin] += yGradient[row] * values[k];
     }
   }
 
@@ -304,11 +311,12 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] yGradient, float[] xGradient, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     FloatVector g = FloatVector.fromArray(H, yGradient, row * batch + n);
     int end = m.end(segment);
     for (int k = m.start(segment); k < end; k++) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       FloatVector.broadcast(H, values[k])
           .fma(g, FloatVector.fromArray(H, xGradient, p))
           .intoArray(xGradient, p);
@@ -319,11 +327,12 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] yGradient, float[] xGradient, int batch, int n) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch + n;
     float[] values = m.values();
     FloatVector g = FloatVector.fromArray(Q, yGradient, row * batch + n);
     int end = m.end(segment);
     for (int k = m.start(segment); k < end; k++) {
-      int p = columns[k] * batch + n;
+      int p = columns[k] * batch + origin;
       FloatVector.broadcast(Q, values[k])
           .fma(g, FloatVector.fromArray(Q, xGradient, p))
           .intoArray(xGradient, p);
@@ -334,9 +343,10 @@ interface VectorLinear extends VectorRuns {
       SparseMatrix m, int segment, float[] x, float[] yGradient, int batch, float[] gradient) {
     int row = m.row(segment);
     char[] columns = m.columns();
+    int origin = m.firstColumn(segment) * batch;
     int end = m.end(segment);
     for (int k = m.start(segment); k < end; k++) {
-      gradient[k] = dot(x, columns[k] * batch, yGradient, row * batch, batch);
+      gradient[k] = dot(x, columns[k] * batch + origin, yGradient, row * batch, batch);
     }
   }
 

@@ -157,7 +157,7 @@ class KernelsTest {
     SparseMatrix matrix =
         inBlocks
             ? SparseMatrix.inBlocks(rows, columns, active, batch)
-            : SparseMatrix.inOneBlock(rows, columns, active);
+            : SparseMatrix.inFewestBlocks(rows, columns, active);
     float[] weights = draw(random, active.length);
     float[] bias = draw(random, rows);
     float[] x = draw(random, columns * batch);
@@ -189,7 +189,12 @@ class KernelsTest {
     assertThat(matrix.blocks()).isGreaterThan(1);
     for (int k = 0; k < active.length; k++) {
       assertThat(active[matrix.ranks()[k]]).isEqualTo(matrix.indices()[k]);
-      assertThat(matrix.indices()[k] % 900).isEqualTo(matrix.columns()[k]);
+    }
+    for (int segment = 0; segment < 40 * matrix.blocks(); segment++) {
+      for (int k = matrix.start(segment); k < matrix.end(segment); k++) {
+        assertThat(matrix.row(segment) * 900 + matrix.firstColumn(segment) + matrix.columns()[k])
+            .isEqualTo(matrix.indices()[k]);
+      }
     }
     assertThat(Arrays.stream(matrix.ranks()).sorted().toArray())
         .isEqualTo(IntStream.range(0, active.length).toArray());
@@ -264,7 +269,7 @@ class KernelsTest {
   @ValueSource(ints = {2, 3, 5, 6, 7, 18})
   void rejectsIncompleteBatches(int batch) {
     assumeFalse(kernels instanceof ScalarKernels, "plain loops take any batch");
-    SparseMatrix matrix = SparseMatrix.inOneBlock(1, 1, new int[] {0});
+    SparseMatrix matrix = SparseMatrix.inFewestBlocks(1, 1, new int[] {0});
     float[] values = new float[64];
     assertThatThrownBy(
             () -> kernels.multiply(matrix, new float[1], values, values, batch, new Range(0, 1)))

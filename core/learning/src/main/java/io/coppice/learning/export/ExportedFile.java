@@ -3,6 +3,8 @@ package io.coppice.learning.export;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.learning.onnx.BlendGraph;
+import io.coppice.learning.onnx.PackedWeights;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.PreparationGraph;
 import io.coppice.learning.onnx.Protos;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -71,7 +73,12 @@ public final class ExportedFile {
    * if the file does.
    */
   public Difference compareWith(TrainedModel model, String coppiceVersion) {
-    ModelProto expected = OnnxFile.proto(model, coppiceVersion, !preprocesses());
+    // A float32 file may store every zero. Expect that only if the file is long enough, so that a
+    // small hostile file cannot exhaust the heap.
+    boolean isPlain =
+        !PackedWeights.isIn(onnx) && bytes.length > (long) Float.BYTES * model.layout().size();
+    boolean allowsLists = model.precision() != Precision.FLOAT32 || !isPlain;
+    ModelProto expected = OnnxFile.proto(model, coppiceVersion, !preprocesses(), allowsLists);
     if (Arrays.equals(bytes, expected.toByteArray())) {
       return Difference.NONE;
     }

@@ -123,7 +123,7 @@ public final class Predictions {
     predicted = new int[inputs.size()];
     favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
-    int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack);
+    int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack, model.mask());
     Predictor predictor = model.predictor(batch);
     for (int i = 0; i < inputs.size(); i++) {
       int at = i % batch;

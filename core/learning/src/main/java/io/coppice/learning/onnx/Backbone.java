@@ -35,13 +35,15 @@ public final class Backbone {
   /** The magnitude of a new head's weights. They cannot be 0, which would count as pruned. */
   private static final float SMALL = 0x1p-10f;
 
+  private final OnnxSource source;
   private final ModelProto file;
   private final String name;
   private final Graph graph;
   private final GraphReader.Result whole;
 
-  Backbone(ModelProto file, String name) {
-    this.file = file;
+  Backbone(OnnxSource source, String name) {
+    this.source = source;
+    this.file = source.model();
     this.name = name;
     this.graph = Graph.of(PreparationGraph.remove(CalibrationGraph.remove(file)));
     this.whole = GraphReader.read(graph);
@@ -163,7 +165,7 @@ public final class Backbone {
     if (!hasAddedHead()) {
       model.addMetadataPropsBuilder().setKey(HEAD).setValue("added");
     }
-    return OnnxNetwork.of(model.build());
+    return new OnnxNetwork(new OnnxSource(model.build(), source.unpacked()), name);
   }
 
   /** Partners recompute these weights to recognise a known network, so they must never change. */

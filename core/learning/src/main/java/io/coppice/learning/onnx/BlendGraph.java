@@ -12,7 +12,6 @@ import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.learning.training.Blend;
 import io.coppice.learning.training.BoostedTrees;
 import java.nio.FloatBuffer;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -67,7 +66,7 @@ public final class BlendGraph extends GraphPart {
   private void add(Blend blend) {
     List<String> outputs = graph.getOutputList().stream().map(out -> out.getName()).toList();
     outputs.forEach(name -> rename(graph, name, COMMON + name));
-    Blend.Weights weights = blend.weights();
+    Blend.Shares weights = blend.weights();
     float[] factors = {
       (float) weights.trees(),
       (float) weights.network(),
@@ -178,9 +177,10 @@ public final class BlendGraph extends GraphPart {
    *
    * @throws IllegalArgumentException if the blend is damaged
    */
-  public static Optional<Blend> read(Path file, Architecture common) {
+  public static Optional<Blend> read(OnnxNetwork file, Architecture common) {
+    OnnxSource source = file.file();
     Map<String, TensorProto> tensors =
-        OnnxSource.read(file).getGraph().getInitializerList().stream()
+        source.model().getGraph().getInitializerList().stream()
             .collect(Collectors.toMap(TensorProto::getName, tensor -> tensor, (first, _) -> first));
     if (!tensors.containsKey(FACTORS)) {
       return Optional.empty();
@@ -198,20 +198,25 @@ public final class BlendGraph extends GraphPart {
     Optional<float[]> network = Optional.empty();
     if (factors[1] > 0) {
       Architecture own = Blend.architecture(common);
+      OnnxSource.checkMemory(own.layout().size());
       FloatBuffer parameters = FloatBuffer.allocate(own.layout().size());
       for (ParameterTensor tensor : own.layout().tensors()) {
-        float[] values = floats(tensors, NETWORK + tensor.name());
-        checkArgument(values.length == tensor.size(), "%s has a wrong size.", tensor.name());
-        parameters.put(values);
+        SparseTensor values = source.values(find(tensors, NETWORK + tensor.name()));
+        checkArgument(values.size() == tensor.size(), "%s has a wrong size.", tensor.name());
+        parameters.put(values.dense().values());
       }
       network = Optional.of(parameters.array());
     }
-    Blend.Weights weights = new Blend.Weights(factors[0], factors[1], factors[2]);
+    Blend.Shares weights = new Blend.Shares(factors[0], factors[1], factors[2]);
     return Optional.of(new Blend(weights, trees, network, factors[3], factors[4]));
   }
 
   private static float[] floats(Map<String, TensorProto> tensors, String name) {
+    return Tensor.floats(find(tensors, name));
+  }
+
+  private static TensorProto find(Map<String, TensorProto> tensors, String name) {
     checkArgument(tensors.containsKey(name), "The tensor %s is missing.", name);
-    return Tensor.floats(tensors.get(name));
+    return tensors.get(name);
   }
 }

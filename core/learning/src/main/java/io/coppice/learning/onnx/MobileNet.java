@@ -146,7 +146,7 @@ public enum MobileNet {
           .setValue(
               "Derived from Google's MobileNetV1 %s, trained on ImageNet (Apache-2.0): %s"
                   .formatted(width, address()));
-      return new Backbone(model.build(), NAME);
+      return new Backbone(new OnnxSource(model.build()), NAME);
     }
 
     private int channels(int block) {

@@ -5,7 +5,9 @@ import static io.coppice.common.Preconditions.checkArgument;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto;
@@ -19,12 +21,16 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 
 /**
- * Parses ONNX files. They may come from anybody, so sizes are limited, and files outside the
- * model's folder are not read.
+ * A parsed ONNX file. It may come from anybody, so sizes are limited, and files outside the model's
+ * folder are not read.
+ *
+ * @param model in which packed tensors are initialisers without data
+ * @param unpacked the values of these initialisers, in the order of the file
  */
-final class OnnxSource {
+record OnnxSource(ModelProto model, Map<TensorProto, SparseTensor> unpacked) {
 
   /** The limit of Protocol Buffers. */
   private static final long MAX_BYTES = Integer.MAX_VALUE;
@@ -32,14 +38,38 @@ final class OnnxSource {
   /** About this many copies of the weights are in memory while a network is read and used. */
   private static final int COPIES = 6;
 
-  private OnnxSource() {}
+  /** The approximate bytes per row and column of a tensor, even if all its weights are pruned. */
+  private static final int BYTES_PER_UNIT = 64;
+
+  /** A model without packed tensors. */
+  OnnxSource(ModelProto model) {
+    this(model, Map.of());
+  }
+
+  /** The values of a float initialiser. Throws if they do not match its shape. */
+  SparseTensor values(TensorProto initializer) {
+    return packed(initializer).orElseGet(() -> SparseTensor.of(Tensor.floats(initializer)));
+  }
+
+  /** The number of values that {@link #values} returns, without allocating them. */
+  int count(TensorProto initializer) {
+    return packed(initializer)
+        .map(SparseTensor::count)
+        .orElseGet(() -> Tensor.floatCount(initializer));
+  }
+
+  private Optional<SparseTensor> packed(TensorProto initializer) {
+    // Only a tensor without data can be a key, and hashing a large one would be slow.
+    boolean hasData = !initializer.getRawData().isEmpty() || initializer.getFloatDataCount() > 0;
+    return Optional.ofNullable(hasData ? null : unpacked.get(initializer));
+  }
 
   /**
    * Reads a model with its weights, also packed ones and those in a second file.
    *
    * @throws DataFormatException if it cannot be read, or is not a model
    */
-  static ModelProto read(Path file) {
+  static OnnxSource read(Path file) {
     try {
       checkSize(file, Files.size(file));
       ModelProto model;
@@ -51,7 +81,7 @@ final class OnnxSource {
       if (!model.hasGraph()) {
         throw new DataFormatException(file + " is not an ONNX model: it has no graph.");
       }
-      return unpacked(withExternalData(model, file), file);
+      return unpack(withExternalData(model, file), file);
     } catch (InvalidProtocolBufferException e) {
       throw new DataFormatException(e, file + " is not an ONNX model, or it is truncated.");
     } catch (IOException e) {
@@ -59,7 +89,7 @@ final class OnnxSource {
     }
   }
 
-  private static ModelProto unpacked(ModelProto model, Path file) {
+  private static OnnxSource unpack(ModelProto model, Path file) {
     try {
       return PackedWeights.unpack(model);
     } catch (IllegalArgumentException e) {
@@ -80,6 +110,26 @@ final class OnnxSource {
         "The network has %,d weights, but Java's memory holds only %,d.",
         weights,
         most);
+  }
+
+  /**
+   * Throws if a network would not fit into the heap however sparse it is. A few bytes can claim any
+   * number of channels, features or pixels.
+   */
+  static void checkMemory(LayerStack stack) {
+    long bytes = Float.BYTES * stack.activations();
+    for (ParameterTensor tensor : stack.layout().prunable()) {
+      long rows = tensor.shape().getFirst();
+      long columns = tensor.size() / rows;
+      bytes += BYTES_PER_UNIT * (rows + columns);
+    }
+    long heap = Runtime.getRuntime().maxMemory();
+    checkArgument(
+        bytes <= heap,
+        "The network's layers need %,d MB at any density, but Java has only %,d MB; give it"
+            + " more, such as with COPPICE_JAVA_OPTS=-Xmx8g.",
+        bytes / 1_000_000,
+        heap / 1_000_000);
   }
 
   private static void checkSize(Path file, long bytes) {

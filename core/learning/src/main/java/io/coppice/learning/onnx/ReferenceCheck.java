@@ -1,7 +1,7 @@
 package io.coppice.learning.onnx;
 
 import io.coppice.common.Numbers;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.array.NumpyArrays;
 import io.coppice.engine.Collect;
@@ -84,7 +84,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     double[] inputs = find(arrays, "inputs", (long) samples * stack.input().size());
     float[] logits = new float[samples * stack.output().size()];
     Network engine = Network.forInference(stack, samples, KernelPolicy.of(stack));
-    engine.load(parameters, Mask.full(stack.layout()));
+    engine.load(Weights.full(stack.layout(), parameters));
     engine.infer(floats(inputs, 0, inputs.length), logits);
     float[] results = network.results(logits);
     double[] expected = find(arrays, "logits", results.length);
@@ -125,7 +125,7 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
     float[] gradient = new float[logits.length];
     float[] losses = new float[steps];
     Network engine = Network.forTraining(stack, batch, KernelPolicy.of(stack));
-    engine.load(parameters, Mask.full(stack.layout()));
+    engine.load(Weights.full(stack.layout(), parameters));
     for (int step = 0; step < steps; step++) {
       float[] classesOfBatch = floats(labels, step * batch, batch);
       engine.forward(floats(images, step * inputs, inputs), logits);
@@ -133,14 +133,15 @@ public record ReferenceCheck(double outputs, OptionalDouble losses, OptionalDoub
       loss.gradient(logits, classesOfBatch, batch, classes, gradient);
       engine.train(gradient, LEARNING_RATE, Collect.NOTHING);
     }
-    engine.store(parameters);
+    engine.store(Weights.full(stack.layout(), parameters));
     return difference(losses, expected, 1);
   }
 
   private static double parameters(OnnxNetwork network, float[] parameters, NumpyArrays arrays) {
     double worst = 0;
-    for (Map.Entry<String, float[]> tensor : network.byInitializer(parameters).entrySet()) {
-      float[] actual = tensor.getValue();
+    Weights trained = Weights.full(network.stack().layout(), parameters);
+    for (Map.Entry<String, PackedWeights.Content> tensor : network.contents(trained).entrySet()) {
+      float[] actual = tensor.getValue().inFile(tensor.getValue().values()).values();
       double[] expected = find(arrays, "after/" + tensor.getKey(), actual.length);
       worst = Math.max(worst, difference(actual, expected, 1));
     }

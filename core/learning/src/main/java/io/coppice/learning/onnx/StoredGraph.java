@@ -1,7 +1,5 @@
 package io.coppice.learning.onnx;
 
-import com.google.protobuf.UnsafeByteOperations;
-import io.coppice.common.encoding.Encoding;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -149,28 +147,6 @@ final class StoredGraph {
   }
 
   private static TensorProto withoutData(TensorProto tensor) {
-    return TensorProto.newBuilder()
-        .setName(tensor.getName())
-        .setDataType(DataType.FLOAT_VALUE)
-        .addAllDims(tensor.getDimsList())
-        .build();
-  }
-
-  /**
-   * Fills weights into a stored graph.
-   *
-   * @param weights by the name of their tensor
-   */
-  static ModelProto with(Map<String, float[]> weights, ModelProto model) {
-    ModelProto.Builder filled = model.toBuilder();
-    for (TensorProto.Builder tensor : filled.getGraphBuilder().getInitializerBuilderList()) {
-      float[] values = weights.get(tensor.getName());
-      if (values != null) {
-        // Wrapping without a copy is safe, because nothing else refers to the buffer.
-        tensor.setRawData(
-            UnsafeByteOperations.unsafeWrap(Encoding.FLOAT32.encode(values, 0, values.length)));
-      }
-    }
-    return filled.build();
+    return Protos.withoutData(tensor.getName(), tensor.getDimsList());
   }
 }

@@ -1,8 +1,9 @@
 package io.coppice.learning.onnx;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import java.util.List;
@@ -18,21 +19,15 @@ public final class VanishingSignal {
   /** LeNet-5 has five such layers, and learns well. */
   private static final int MIN_DEPTH = 6;
 
-  private final ParameterLayout layout;
-  private final float[] parameters;
+  private final Weights initial;
 
-  private VanishingSignal(ParameterLayout layout, float[] parameters) {
-    this.layout = layout;
-    this.parameters = parameters;
+  private VanishingSignal(Weights initial) {
+    this.initial = initial;
   }
 
-  /**
-   * Returns a warning with the remedy if a network has this fault.
-   *
-   * @param parameters the initial ones, in layout order
-   */
-  public static Optional<Diagnostic> in(LayerStack stack, float[] parameters) {
-    int depth = new VanishingSignal(stack.layout(), parameters).depth(stack.layers(), 0);
+  /** Returns a warning with the remedy if a network's initial weights have this fault. */
+  public static Optional<Diagnostic> in(LayerStack stack, Weights initial) {
+    int depth = new VanishingSignal(initial).depth(stack.layers(), 0);
     if (depth < MIN_DEPTH) {
       return Optional.empty();
     }
@@ -69,10 +64,12 @@ public final class VanishingSignal {
    * PyTorch draws uniformly up to 1 / sqrt(inputs). Training soon moves some weight beyond that.
    */
   private boolean hasDefaultWeights(LayerSpec.Weighted layer) {
-    ParameterTensor weight = layout.find(layer.name(), ParameterTensor.Role.WEIGHT).orElseThrow();
+    ParameterTensor weight =
+        initial.layout().find(layer.name(), ParameterTensor.Role.WEIGHT).orElseThrow();
     double largest = 0;
-    for (int i = weight.offset(); i < weight.end(); i++) {
-      largest = Math.max(largest, Math.abs(parameters[i]));
+    Mask.Span span = initial.mask().span(weight);
+    for (int i = span.from(); i < span.to(); i++) {
+      largest = Math.max(largest, Math.abs(initial.values()[i]));
     }
     double share = largest * Math.sqrt((double) weight.size() / weight.shape().getFirst());
     return share > 0.8 && share < 1.001;

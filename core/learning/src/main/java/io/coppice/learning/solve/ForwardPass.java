@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
@@ -16,9 +16,9 @@ final class ForwardPass {
   private final float[] image;
   private final float[] logits;
 
-  ForwardPass(LayerStack stack, float[] parameters, Mask mask) {
+  ForwardPass(LayerStack stack, Weights model) {
     network = Network.forInference(stack, 1, KernelPolicy.of(stack));
-    network.load(parameters, mask);
+    network.load(model);
     width = stack.input().width();
     image = new float[stack.input().size()];
     logits = new float[network.outputs()];

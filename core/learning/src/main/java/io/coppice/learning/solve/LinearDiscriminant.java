@@ -6,6 +6,7 @@ import static io.coppice.common.Preconditions.illegal;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerSpec;
@@ -75,8 +76,9 @@ public final class LinearDiscriminant implements Solver {
   }
 
   /** The indexes of the classes that had no images when the head was solved. */
-  public IntStream unseen(float[] parameters) {
-    return IntStream.range(0, bias.size()).filter(c -> parameters[bias.offset() + c] == UNSEEN);
+  public IntStream unseen(Weights model) {
+    float[] biases = model.values(bias);
+    return IntStream.range(0, bias.size()).filter(c -> biases[c] == UNSEEN);
   }
 
   @Override
@@ -90,13 +92,12 @@ public final class LinearDiscriminant implements Solver {
   }
 
   @Override
-  public double[] sums(Dataset images, float[] parameters, Mask mask) {
+  public double[] sums(Dataset images, Weights model) {
     double[] sums = new double[length()];
     Gram gram = new Gram(features);
-    CompactStack compact = CompactStack.of(stack, mask);
-    int[] kept = keptFeatures(compact);
-    ForwardPass pass =
-        new ForwardPass(compact.stack(), compact.parameters(parameters), compact.mask());
+    CompactStack compact = CompactStack.of(stack, model.mask());
+    int[] kept = compact.columns(weight); // the sums of the other features stay 0
+    ForwardPass pass = new ForwardPass(compact.stack(), compact.weights(model));
     for (int image = 0; image < images.size(); image++) {
       int at = start(images.label(image));
       sums[at]++;
@@ -107,20 +108,6 @@ public final class LinearDiscriminant implements Solver {
     }
     gram.write(DoubleBuffer.wrap(sums));
     return sums;
-  }
-
-  /**
-   * For each feature of the compacted network, its index among the full network's features. The
-   * sums of the others stay 0.
-   */
-  private int[] keptFeatures(CompactStack compact) {
-    float[] numbers = new float[stack.layout().size()];
-    IntStream.range(0, features).forEach(i -> numbers[weight.offset() + i] = i);
-    float[] left = compact.parameters(numbers);
-    LinearDiscriminant smaller = new LinearDiscriminant(compact.stack());
-    return IntStream.range(0, smaller.features)
-        .map(i -> (int) left[smaller.weight.offset() + i])
-        .toArray();
   }
 
   private void add(float[] found, int[] kept, Gram gram, double[] sums, int at) {
@@ -208,10 +195,10 @@ public final class LinearDiscriminant implements Solver {
    * Builds a novelty detector from the class means and the covariance in the sums. Its distance
    * limit is not set yet.
    *
-   * @param solved the parameters that these sums gave
+   * @param solved the model that these sums gave
    * @throws ArithmeticException if no images can have these sums
    */
-  public NoveltyDetector known(double[] sums, float[] solved) {
+  public NoveltyDetector known(double[] sums, Weights solved) {
     List<Means> classes = classes(sums);
     double images = classes.stream().mapToDouble(Means::count).sum();
     double[][] means = classes.stream().map(Means::plain).toArray(double[][]::new);
@@ -219,10 +206,10 @@ public final class LinearDiscriminant implements Solver {
   }
 
   @Override
-  public float[] solve(double[] sums, float[] before, Mask mask) {
+  public Weights solve(double[] sums, Weights before) {
     List<Means> classes = classes(sums);
     double images = classes.stream().mapToDouble(Means::count).reduce(0, Double::sum);
-    int[] read = read(mask);
+    int[] read = read(before.mask());
     double[][] precision =
         Gram.inverse(covariance(sums, classes, images), read, read.length / (2 * images));
     List<double[]> rows = new ArrayList<>();
@@ -235,7 +222,7 @@ public final class LinearDiscriminant implements Solver {
       rows.add(row);
     }
 
-    float[] parameters = before.clone();
+    float[] parameters = before.dense();
     Arrays.fill(parameters, weight.offset(), weight.end(), Growth.ACTIVE_ZERO);
     Arrays.fill(parameters, bias.offset(), bias.end(), UNSEEN);
     for (int c = 0; c < classes.size(); c++) {
@@ -249,18 +236,18 @@ public final class LinearDiscriminant implements Solver {
       }
       parameters[bias.offset() + label] = (float) row[features];
     }
-    return parameters;
+    return Weights.ofDense(before.mask(), parameters);
   }
 
   /**
-   * Returns the parameters with a head that is solved for these images alone, as for one site.
+   * Returns an unpruned model with a head that is solved for these images alone, as for one site.
    *
    * @throws DataFormatException if they are too few, or all alike
    */
-  public float[] solve(Dataset images, float[] before) {
-    Mask full = Mask.full(stack.layout());
+  public Weights solve(Dataset images, Weights before) {
+    Weights full = before.under(Mask.full(stack.layout()));
     try {
-      return solve(sums(images, before, full), before, full);
+      return solve(sums(images, full), full);
     } catch (ArithmeticException e) {
       throw new DataFormatException(e, "The images are too few, or all alike.");
     }
@@ -273,7 +260,8 @@ public final class LinearDiscriminant implements Solver {
    * @param images of that site; only their classes are read
    * @return empty if the shares differ from the model's only by chance, or the model's are unknown
    */
-  public Optional<float[]> withSharesOf(Dataset images, float[] solved) {
+  public Optional<Weights> withSharesOf(Dataset images, Weights model) {
+    float[] solved = model.dense();
     int[] seen =
         IntStream.range(0, bias.size()).filter(c -> solved[bias.offset() + c] != UNSEEN).toArray();
     if (seen.length < 2 || seen.length > features) {
@@ -299,7 +287,7 @@ public final class LinearDiscriminant implements Solver {
     int freedom = seen.length - 1;
     return chiSquared * images.groups().length / images.size()
             > freedom + 3 * Math.sqrt(2 * freedom)
-        ? Optional.of(adapted)
+        ? Optional.of(Weights.ofDense(model.mask(), adapted))
         : Optional.empty();
   }
 

@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.LayerStack;
@@ -13,8 +14,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Optional;
-import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -63,57 +64,55 @@ public record NoveltyDetector(
    * those that the head uses are kept.
    */
   static NoveltyDetector of(
-      double[][] covariance,
-      double[][] means,
-      double images,
-      LayerStack stack,
-      float[] parameters) {
-    int[] used = usedFeatures(stack, parameters);
+      double[][] covariance, double[][] means, double images, LayerStack stack, Weights weights) {
+    int[] used = usedFeatures(stack, weights);
     float[][] whitening =
         Gram.whitening(covariance, used, Math.max(RIDGE, used.length / (2 * images)));
     float[][] whitened =
         Stream.of(means)
             .map(mean -> whiten(whitening, Arrays.stream(used).mapToDouble(i -> mean[i]).toArray()))
             .toArray(float[][]::new);
-    return new NoveltyDetector(
-        head(stack, parameters), images, Double.MAX_VALUE, whitening, whitened);
+    return new NoveltyDetector(head(stack, weights), images, Double.MAX_VALUE, whitening, whitened);
   }
 
   private static ParameterTensor weight(LayerStack stack) {
     return new LinearDiscriminant(stack).weight();
   }
 
-  private static double head(LayerStack stack, float[] parameters) {
-    ParameterTensor weight = weight(stack);
-    return IntStream.range(weight.offset(), weight.end())
-        .mapToDouble(i -> Math.abs(parameters[i]))
+  private static double head(LayerStack stack, Weights weights) {
+    Mask.Span span = weights.mask().span(weight(stack));
+    return IntStream.range(span.from(), span.to())
+        .mapToDouble(i -> Math.abs(weights.values()[i]))
         .sum();
   }
 
   /** The features that the head reads. An export may leave out the others. */
-  public static int[] usedFeatures(LayerStack stack, float[] parameters) {
+  public static int[] usedFeatures(LayerStack stack, Weights weights) {
     ParameterTensor weight = weight(stack);
-    int classes = weight.shape().getFirst();
-    int features = weight.size() / classes;
-    IntPredicate isUsed = at -> Math.abs(parameters[weight.offset() + at]) > UNUSED_WEIGHT;
-    return IntStream.range(0, features)
-        .filter(i -> IntStream.range(0, classes).map(c -> c * features + i).anyMatch(isUsed))
-        .toArray();
+    Mask.Span span = weights.mask().span(weight);
+    int features = weight.size() / weight.shape().getFirst();
+    BitSet used = new BitSet();
+    for (int k = 0; k < span.length(); k++) {
+      if (Math.abs(weights.values()[span.from() + k]) > UNUSED_WEIGHT) {
+        used.set(span.index(k) % features);
+      }
+    }
+    return Mask.indexes(used);
   }
 
   /** Returns this detector for the same network with its weights in another precision. */
-  public NoveltyDetector forRounded(LayerStack stack, float[] parameters) {
-    return new NoveltyDetector(head(stack, parameters), images, limit, whitening, means);
+  public NoveltyDetector forRounded(LayerStack stack, Weights weights) {
+    return new NoveltyDetector(head(stack, weights), images, limit, whitening, means);
   }
 
   /**
    * Whether this detector was built for this model, judged by the head's fingerprint and its number
    * of features.
    */
-  public boolean belongsTo(LayerStack stack, float[] parameters) {
+  public boolean belongsTo(LayerStack stack, Weights weights) {
     try {
-      return Math.abs(head(stack, parameters) - head) < 2e-4 * head
-          && usedFeatures(stack, parameters).length == whitening.length;
+      return Math.abs(head(stack, weights) - head) < 2e-4 * head
+          && usedFeatures(stack, weights).length == whitening.length;
     } catch (IllegalArgumentException e) {
       return false; // it has no solved head
     }
@@ -128,18 +127,18 @@ public record NoveltyDetector(
    * @throws DataFormatException if they are too few
    */
   public NoveltyDetector limitedBy(
-      Dataset photos, boolean isUnseen, LayerStack stack, float[] parameters, Mask mask) {
+      Dataset photos, boolean isUnseen, LayerStack stack, Weights weights) {
     if (photos.size() < MIN_PHOTOS) {
       throw new DataFormatException(
           "There are %d photos of its classes, but the answer 'unknown' needs %d.",
           photos.size(), MIN_PHOTOS);
     }
-    CompactStack compact = CompactStack.of(stack, mask);
-    float[] left = compact.parameters(parameters);
+    CompactStack compact = CompactStack.of(stack, weights.mask());
+    Weights left = compact.weights(weights);
     int[] used = usedFeatures(compact.stack(), left);
     ParameterTensor weight = weight(compact.stack());
     double[] distances = new double[Math.min(MAX_PHOTOS, photos.size())];
-    ForwardPass pass = new ForwardPass(compact.stack(), left, compact.mask());
+    ForwardPass pass = new ForwardPass(compact.stack(), left);
     for (int i = 0; i < distances.length; i++) {
       pass.run(photos, (int) ((long) i * photos.size() / distances.length));
       distances[i] = distance(pass.input(weight.layer()), used);

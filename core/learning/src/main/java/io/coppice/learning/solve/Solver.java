@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 
 /**
@@ -16,17 +16,16 @@ public interface Solver {
    * The sums over some images.
    *
    * @param images preprocessed for the network
-   * @param parameters in layout order
    */
-  double[] sums(Dataset images, float[] parameters, Mask mask);
+  double[] sums(Dataset images, Weights model);
 
   /**
    * Computes new parameters from the statistics of all partners' images. Auditors repeat this and
    * compare the bits, so the result must be the same on every machine.
    *
    * @param sums the total of the vectors that {@link #sums} has returned at each partner
-   * @param before all parameters as one flat vector, tensor after tensor; not changed
+   * @return a model under the mask of {@code before}
    * @throws ArithmeticException if no images can have these sums
    */
-  float[] solve(double[] sums, float[] before, Mask mask);
+  Weights solve(double[] sums, Weights before);
 }

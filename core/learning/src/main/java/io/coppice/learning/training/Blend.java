@@ -25,7 +25,7 @@ import java.util.Optional;
  *     outputs to the scale of the common network
  */
 public record Blend(
-    Weights weights,
+    Shares weights,
     Optional<BoostedTrees> trees,
     Optional<float[]> network,
     double mean,
@@ -38,9 +38,9 @@ public record Blend(
   public static final float MIN_PROBABILITY = 1e-30f;
 
   /** The members' shares. None is negative, and they add up to 1. */
-  public record Weights(double trees, double network, double common) {
+  public record Shares(double trees, double network, double common) {
 
-    public Weights {
+    public Shares {
       checkArgument(
           Math.min(trees, Math.min(network, common)) >= 0
               && Math.abs(trees + network + common - 1) < 1e-5,

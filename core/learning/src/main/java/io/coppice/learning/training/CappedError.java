@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
@@ -22,13 +22,12 @@ public record CappedError(Architecture architecture, Loss loss, double cap) {
   /**
    * The errors of a model.
    *
-   * @param model all parameters, in layout order; pruned ones are ignored
    * @param data as inputs of the network
    * @return for each of {@link Dataset#records}, the mean over its samples, from 0 to the cap; NaN
    *     if none of them has a known label
    */
-  public double[] of(float[] model, Mask mask, Dataset data) {
-    float[] outputs = new Scores(data, architecture, loss, List.of()).outputs(model, mask);
+  public double[] of(Weights model, Dataset data) {
+    float[] outputs = new Scores(data, architecture, loss, List.of()).outputs(model);
     int classes = architecture.classes();
     if (architecture.predictsNumber()) {
       return byRecord(data, i -> error(data, i, _ -> outputs[i]));

@@ -3,6 +3,7 @@ package io.coppice.learning.training;
 import static io.coppice.common.Preconditions.checkArgument;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
@@ -34,7 +35,9 @@ final class FittingNetwork {
   /** The smaller network that {@link #network} was created for; empty if that is the full one. */
   private Optional<CompactStack> used = Optional.empty();
 
+  /** Null until a model is loaded, because the full network may need far more memory. */
   private Network network;
+
   private LabelledBatch batch;
 
   /**
@@ -46,10 +49,11 @@ final class FittingNetwork {
     this.batchSize = batchSize;
     this.training = training;
     this.policy = KernelPolicy.of(architecture.stack());
-    create(architecture.stack());
   }
 
   private void create(LayerStack stack) {
+    network = null; // frees its memory first
+    batch = null;
     network =
         training
             ? Network.forTraining(stack, batchSize, policy)
@@ -60,35 +64,30 @@ final class FittingNetwork {
   /**
    * Loads a model's active parameters, and resizes the network if the mask has changed.
    *
-   * @param model in layout order
    * @param whole whether to keep pruned units, too, because their gradients are needed for
    *     importance
-   * @throws IllegalArgumentException if parameters or mask belong to another model
+   * @throws IllegalArgumentException if the model belongs to another network
    */
-  void load(float[] model, Mask wanted, boolean whole) {
+  void load(Weights model, boolean whole) {
+    Mask wanted = model.mask();
     checkArgument(
-        wanted.layout().equals(architecture.layout()), "The mask belongs to another model.");
+        wanted.layout().equals(architecture.layout()), "The weights belong to another network.");
     if (!wanted.equals(mask)) {
       // Layers with sparse kernels skip pruned units anyway, so they need not shrink.
       fitting = CompactStack.of(architecture.stack(), wanted, policy.sparseUpTo());
       mask = wanted;
     }
     Optional<CompactStack> needed = whole ? Optional.empty() : fitting;
-    if (!needed.equals(used)) {
-
+    if (network == null || !needed.equals(used)) {
       create(needed.map(CompactStack::stack).orElse(architecture.stack()));
       used = needed;
     }
-    if (used.isPresent()) {
-      network.load(used.get().parameters(model), used.get().mask());
-    } else {
-      network.load(model, wanted);
-    }
+    network.load(used.map(smaller -> smaller.weights(model)).orElse(model));
   }
 
-  /** The active parameters minus a model's, in the order of {@link Mask#gather}. */
-  float[] activeDelta(float[] model) {
-    return used.map(smaller -> smaller.spread(network.activeDelta(smaller.parameters(model))))
+  /** The active values minus those of a model under the same mask. */
+  float[] activeDelta(Weights model) {
+    return used.map(smaller -> smaller.spread(network.activeDelta(smaller.weights(model))))
         .orElseGet(() -> network.activeDelta(model));
   }
 

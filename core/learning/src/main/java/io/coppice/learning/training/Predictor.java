@@ -2,7 +2,7 @@ package io.coppice.learning.training;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
@@ -34,11 +34,10 @@ public final class Predictor {
 
   /**
    * @param loss what the model was trained with, which also turns its logits into probabilities
-   * @param parameters all parameters, in layout order; pruned ones are ignored
    * @param batch images per batch, at least 1
-   * @throws IllegalArgumentException if model or mask do not fit the network
+   * @throws IllegalArgumentException if the model does not fit the network
    */
-  public Predictor(Architecture architecture, Loss loss, float[] parameters, Mask mask, int batch) {
+  public Predictor(Architecture architecture, Loss loss, Weights model, int batch) {
     this.architecture = architecture;
     this.loss = loss;
     // A single prediction should not wait for ND4J to load.
@@ -46,7 +45,7 @@ public final class Predictor {
     this.network = Network.forInference(architecture.stack(), batch, policy);
     this.images = new float[Math.multiplyExact(batch, architecture.stack().input().size())];
     this.logits = new float[batch * architecture.classes()];
-    network.load(parameters, mask);
+    network.load(model);
   }
 
   /**
@@ -65,11 +64,13 @@ public final class Predictor {
   public Predictor blended(Blend members) {
     blend = members;
     Architecture layers = Blend.architecture(architecture);
-    Mask mask = Mask.full(layers.layout());
+
     own =
         members
             .network()
-            .map(weights -> new Predictor(layers, loss, weights, mask, batch()))
+            .map(
+                weights ->
+                    new Predictor(layers, loss, Weights.full(layers.layout(), weights), batch()))
             .orElse(null);
     return this;
   }

@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
@@ -40,15 +40,10 @@ public record Scores(Dataset samples, Architecture network, Loss loss, List<Doub
     return samples.target().isPresent() ? "R²" : network.classes() == 2 ? "AUC" : "accuracy";
   }
 
-  /**
-   * A model's outputs, as {@code [samples, classes]}.
-   *
-   * @param model all parameters, in layout order
-   */
-  public float[] outputs(float[] model, Mask mask) {
-    int batch = Evaluator.batchSize(network.stack());
-    Predictor predictor = new Predictor(network, loss, model, mask, batch);
-    return predictor.calibrated(offsets).outputs(samples);
+  /** A model's outputs, as {@code [samples, classes]}. */
+  public float[] outputs(Weights model) {
+    int batch = Evaluator.batchSize(network.stack(), model.mask());
+    return new Predictor(network, loss, model, batch).calibrated(offsets).outputs(samples);
   }
 
   /** The score of {@link #outputs}; NaN if it is undefined, such as the AUC of a single class. */

@@ -1,6 +1,6 @@
 package io.coppice.learning.training;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.CpuClock;
 import io.coppice.engine.nn.Architecture;
@@ -25,17 +25,15 @@ public final class StepTime {
    * Milliseconds of a step.
    *
    * @param batch samples of a step
-   * @param parameters in layout order
    */
-  public static double millis(
-      Architecture architecture, Loss loss, int batch, float[] parameters, Mask mask) {
+  public static double millis(Architecture architecture, Loss loss, int batch, Weights model) {
     Dataset samples = CostProfiler.randomSamples(architecture, batch);
     LocalTrainer trainer = new LocalTrainer(architecture, loss, batch);
     IntToDoubleFunction time =
         steps -> {
           int[] indices = IntStream.range(0, steps * batch).map(i -> i % batch).toArray();
           long start = CpuClock.nanos();
-          trainer.train(samples, indices, steps, parameters, mask, 0, null);
+          trainer.train(samples, indices, steps, model, 0, null);
           return (CpuClock.nanos() - start) / 1e6;
         };
     // The least of several times, because disturbances only add time.

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.within;
 import ai.onnxruntime.OnnxTensor;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtSession;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -95,8 +95,7 @@ class BlenderTest {
         network,
         outputs == 1 ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY,
         data,
-        Mask.full(network.layout()),
-        InitialParameters.of(network, 1),
+        Weights.full(network.layout(), InitialParameters.of(network, 1)),
         "",
         outputs == 2 ? List.of(0.0, 0.7) : List.of());
   }
@@ -122,13 +121,13 @@ class BlenderTest {
     assertThat(blend.weights().common()).isLessThan(0.2);
     assertThat(found.onAll().alone().weights().common()).isZero();
     assertThat(error(common.blended(blend), test)).isLessThan(0.3 * error(common, test));
-    Blend trees = new Blend(new Blend.Weights(1, 0, 0), blend.trees(), Optional.empty(), 0, 1);
+    Blend trees = new Blend(new Blend.Shares(1, 0, 0), blend.trees(), Optional.empty(), 0, 1);
     assertThat(error(common.blended(trees), test)).isLessThan(0.3 * error(common, test));
     // Any weights must come through the file, whichever these rows have chosen.
     Optional<float[]> own =
         Optional.of(InitialParameters.of(Blend.architecture(common.architecture()), 2));
-    Blend network = new Blend(new Blend.Weights(0, 1, 0), Optional.empty(), own, 0, 1);
-    Blend even = new Blend(new Blend.Weights(0.3, 0.3, 0.4), blend.trees(), own, 0, 1);
+    Blend network = new Blend(new Blend.Shares(0, 1, 0), Optional.empty(), own, 0, 1);
+    Blend even = new Blend(new Blend.Shares(0.3, 0.3, 0.4), blend.trees(), own, 0, 1);
     for (Blend members : List.of(even, trees, network)) {
       assertFileAgrees(common.blended(members), rows, test);
     }

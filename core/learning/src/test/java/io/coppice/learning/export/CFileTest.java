@@ -152,7 +152,7 @@ class CFileTest {
   void prunedWeightsTakeOneBitOfFlash() {
     TrainedModel model = TestModels.of(new Architecture("logistic", 1, 20, 20, 10), 3);
     Mask tenth = RandomMask.of(model.layout(), 0.1, 1);
-    TrainedModel sparse = model.with(model.architecture(), tenth, model.parameters());
+    TrainedModel sparse = TestModels.of(model.architecture(), tenth, 3);
 
     assertThat(new CFile(RoundedModel.of(sparse, Precision.INT8)).constantBytes())
         .isBetween(400L + 4000 / 8, 1100L);
@@ -221,7 +221,7 @@ class CFileTest {
   @ValueSource(floats = {Float.NaN, Float.POSITIVE_INFINITY})
   void refusesWeightsThatAreNotNumbers(float weight) {
     TrainedModel model = TestModels.of(new Architecture("logistic", 1, 8, 8, 3), 3);
-    model.parameters()[model.mask().activeIndexes()[0]] = weight;
+    model.weights().values()[0] = weight;
     assertRefused(model, "a parameter that is " + weight);
   }
 
@@ -258,8 +258,7 @@ class CFileTest {
 
   private static TrainedModel with(DataSpec data, Architecture architecture) {
     TrainedModel m = TestModels.of(architecture, 5);
-    return new TrainedModel(
-        "run", 1, 1, architecture, m.loss(), data, m.mask(), m.parameters(), "", List.of());
+    return new TrainedModel("run", 1, 1, architecture, m.loss(), data, m.weights(), "", List.of());
   }
 
   private void compare(TrainedModel model, Precision precision) throws Exception {
@@ -289,7 +288,7 @@ class CFileTest {
     List<String> lines = compileAndRun("main.c");
 
     Predictor engine =
-        new Predictor(model.architecture(), model.loss(), model.parameters(), model.mask(), 1)
+        new Predictor(model.architecture(), model.loss(), model.weights(), 1)
             .calibrated(model.offsets());
     engine.read(prepared);
     engine.compute();

@@ -10,14 +10,13 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
-import io.coppice.data.DataSpec;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.KaimingUniform;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
-import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.Shape;
 import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
@@ -86,25 +85,13 @@ class CompactModelTest {
       }
     }
     Mask mask = silenced(masks.mask(active), units, group -> group.units().length - 1);
-    float[] parameters = TestModels.parameters(stack.layout(), mask, 1);
-    TrainedModel model =
-        new TrainedModel(
-            "run",
-            1,
-            1,
-            architecture,
-            Loss.SOFTMAX_CROSS_ENTROPY,
-            DataSpec.numbered(architecture.classes()),
-            mask,
-            parameters,
-            "",
-            List.of());
+    TrainedModel model = TestModels.of(architecture, mask, 1);
     TrainedModel compact = CompactModel.of(model);
 
     float[] expected = logits(model);
     assertThat(distance(logits(compact), expected)).isLessThan(1e-5);
     boolean canShrink = units.groups().stream().anyMatch(group -> !group.fixed());
-    assertThat(compact.parameters().length < model.parameters().length).isEqualTo(canShrink);
+    assertThat(compact.layout().size() < model.layout().size()).isEqualTo(canShrink);
     assertGrowsAgain(model, expected, canShrink);
 
     Path file = temporary.resolve("compact.onnx");
@@ -117,25 +104,21 @@ class CompactModelTest {
 
   private static void assertGrowsAgain(TrainedModel model, float[] expected, boolean wasCut) {
     Architecture network = model.architecture();
-    float[] marked = Growth.marked(model.parameters(), model.mask());
-    float[] grown = Growth.withUnits(marked, network, 1);
-    assertThat(
-            Mask.ofNonZero(model.layout(), grown).kept()
-                > Mask.ofNonZero(model.layout(), marked).kept())
-        .isEqualTo(wasCut);
-    assertThat(logits(with(grown, network, model, model.mask()))).isEqualTo(expected);
+    Weights marked = Growth.marked(model.weights());
+    Weights grown = Growth.withUnits(marked, network, 1);
+    assertThat(grown.mask().kept() > marked.mask().kept()).isEqualTo(wasCut);
+    assertThat(logits(with(grown.under(model.mask()), network, model))).isEqualTo(expected);
     if (network.onnx() != null && model.layout().tensors().getLast().shape().getFirst() > 1) {
       Architecture wider = OnnxNetwork.of(network.onnx()).withClasses(network.classes() + 2);
-      float[] more = Growth.withClasses(marked, model.layout(), wider.layout());
-      float[] answers = logits(with(more, wider, model, Mask.full(wider.layout())));
+      Weights more = Growth.withClasses(marked, wider.layout());
+      float[] answers = logits(with(more, wider, model));
       assertThat(distance(answers, Arrays.copyOf(expected, wider.classes()))).isLessThan(1e-5);
     }
   }
 
-  private static TrainedModel with(
-      float[] parameters, Architecture network, TrainedModel model, Mask mask) {
+  private static TrainedModel with(Weights weights, Architecture network, TrainedModel model) {
     return new TrainedModel(
-        "run", 1, 1, network, model.loss(), model.data(), mask, parameters, "", List.of());
+        "run", 1, 1, network, model.loss(), model.data(), weights, "", List.of());
   }
 
   /** Prunes all weights that make one unit of every group. Only its bias is left. */
@@ -165,19 +148,7 @@ class CompactModelTest {
     ParameterLayout layout = lenet.layout();
     Mask mask =
         silenced(Mask.full(layout), Units.of(lenet.stack()), group -> group.fixed() ? 0 : 2);
-    float[] parameters = TestModels.parameters(layout, mask, 1);
-    TrainedModel model =
-        new TrainedModel(
-            "run",
-            1,
-            1,
-            lenet,
-            Loss.SOFTMAX_CROSS_ENTROPY,
-            DataSpec.numbered(10),
-            mask,
-            parameters,
-            "",
-            List.of());
+    TrainedModel model = TestModels.of(lenet, mask, 1);
     TrainedModel compact = CompactModel.of(model);
     assertThat(distance(logits(compact), logits(model))).isLessThan(1e-5);
     assertThat(compact.layout().tensors())
@@ -202,12 +173,8 @@ class CompactModelTest {
     Units units = Units.of(stack);
     BitSet active = units.all();
     active.clear(units.rows("conv")[1]);
-    TrainedModel any = TestModels.of(new Architecture("own", stack, null), 1);
-    TrainedModel model =
-        any.with(
-            any.architecture(),
-            new UnitMasks(units, stack.layout()).mask(active),
-            any.parameters());
+    Mask mask = new UnitMasks(units, stack.layout()).mask(active);
+    TrainedModel model = TestModels.of(new Architecture("own", stack, null), mask, 1);
 
     TrainedModel compact = CompactModel.of(model);
 
@@ -228,7 +195,7 @@ class CompactModelTest {
     LayerStack stack = model.architecture().stack();
     float[] logits = new float[stack.output().size()];
     Network network = Network.forInference(stack, 1, KernelPolicy.DEFAULT);
-    network.load(model.parameters(), model.mask());
+    network.load(model.weights());
     network.infer(sample(stack), logits);
     return logits;
   }

@@ -10,8 +10,8 @@ import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -32,7 +32,6 @@ import io.coppice.engine.nn.Shape;
 import io.coppice.engine.nn.TestNetworks;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.ModelProto;
-import io.coppice.learning.onnx.proto.OperatorSetIdProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.training.Predictor;
 import java.io.IOException;
@@ -88,15 +87,13 @@ class OnnxFileTest {
         TestModels.of(TestNetworks.of(network, channels, height, width, classes), 3);
     try (OrtSession session = RUNTIME.createSession(write(model).toString())) {
       for (int batch : new int[] {1, 5}) {
-        computesTheSame(
-            session, model.architecture().stack(), model.mask(), model.parameters(), batch);
+        computesTheSame(session, model.architecture().stack(), model.weights(), batch);
       }
     }
   }
 
   private static void computesTheSame(
-      OrtSession session, LayerStack stack, Mask mask, float[] parameters, int batch)
-      throws OrtException {
+      OrtSession session, LayerStack stack, Weights weights, int batch) throws OrtException {
     float[] images = new float[batch * stack.input().size()];
     Random random = new Random(batch);
     for (int i = 0; i < images.length; i++) {
@@ -105,7 +102,7 @@ class OnnxFileTest {
     int outputs = stack.output().size();
     float[] ours = new float[batch * outputs];
     Network network = Network.forInference(stack, batch, KernelPolicy.DEFAULT);
-    network.load(parameters, mask);
+    network.load(weights);
     network.infer(images, ours);
     Shape in = stack.input();
     long[] shape = {batch, in.channels(), in.height(), in.width()};
@@ -152,17 +149,10 @@ class OnnxFileTest {
                 new LayerSpec.Convolution("conv", 4, 2, 3, 1, true, true, usual),
                 new LayerSpec.GlobalAveragePool()));
     for (LayerStack stack : List.of(mixed, pooled)) {
-      Mask mask = TestModels.mask(stack.layout(), 1);
-      float[] parameters = TestModels.parameters(stack.layout(), mask, 1);
-      ModelProto onnx =
-          ModelProto.newBuilder()
-              .setIrVersion(8)
-              .addOpsetImport(OperatorSetIdProto.newBuilder().setVersion(15))
-              .setGraph(OnnxGraph.of("any", stack, mask, parameters))
-              .build();
-      try (OrtSession session = RUNTIME.createSession(onnx.toByteArray())) {
-        computesTheSame(session, stack, mask, parameters, 1);
-        computesTheSame(session, stack, mask, parameters, 5);
+      TrainedModel model = TestModels.of(new Architecture("any", stack, null), 1);
+      try (OrtSession session = RUNTIME.createSession(write(model).toString())) {
+        computesTheSame(session, stack, model.weights(), 1);
+        computesTheSame(session, stack, model.weights(), 5);
       }
     }
   }
@@ -192,7 +182,7 @@ class OnnxFileTest {
         .startsWith("conv1.weight", "bn1.weight", "bn1.bias", "bn1.running_mean", "bn1.running_var")
         .contains("block1.depthwise.weight", "fc.weight", "fc.bias")
         .hasSameSizeAs(model.layout().tensors());
-    float[] factors = model.mask().factors();
+    float[] dense = model.weights().dense();
     int pruned = 0;
     for (int t = 0; t < initialisers.size(); t++) {
       ParameterTensor tensor = model.layout().tensors().get(t);
@@ -202,13 +192,12 @@ class OnnxFileTest {
       ByteBuffer values =
           initialisers.get(t).getRawData().asReadOnlyByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
       for (int i = tensor.offset(); i < tensor.end(); i++) {
-        int expected = factors[i] == 0 ? 0 : Float.floatToRawIntBits(model.parameters()[i]);
-        assertThat(values.getInt()).isEqualTo(expected);
-        pruned += factors[i] == 0 ? 1 : 0;
+        assertThat(values.getInt()).isEqualTo(Float.floatToRawIntBits(dense[i]));
+        pruned += dense[i] == 0 ? 1 : 0;
       }
       assertThat(values.hasRemaining()).isFalse();
     }
-    assertThat(pruned).isEqualTo(model.parameters().length - model.mask().activeParameters());
+    assertThat(pruned).isEqualTo(dense.length - model.mask().activeParameters());
     assertThat(pruned).isPositive();
   }
 
@@ -291,16 +280,7 @@ class OnnxFileTest {
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
     TrainedModel model =
         new TrainedModel(
-            "r",
-            6,
-            2,
-            plain.architecture(),
-            plain.loss(),
-            data,
-            plain.mask(),
-            plain.parameters(),
-            "",
-            List.of());
+            "r", 6, 2, plain.architecture(), plain.loss(), data, plain.weights(), "", List.of());
     Path file = write(model);
     float[] logits = new float[2 * inputs.size()];
     Network network =
@@ -310,7 +290,7 @@ class OnnxFileTest {
       for (int i = 0; i < inputs.size(); i++) {
         inputs.copySample(i, samples, i * inputs.sampleSize());
       }
-      network.load(model.parameters(), model.mask());
+      network.load(model.weights());
       network.infer(samples, logits);
       float[][] theirs = run(session, cells(hasWords, window));
       for (int i = 0; i < logits.length; i++) {
@@ -318,7 +298,7 @@ class OnnxFileTest {
       }
     }
     assertThat(OnnxNetwork.preparation(file)).contains(data);
-    assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
+    assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(model.weights().dense());
   }
 
   @ParameterizedTest
@@ -343,7 +323,7 @@ class OnnxFileTest {
     TrainedModel model = TestModels.weighted(TestModels.of(network, 3), loss, offsets);
     Path file = write(model);
 
-    assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(zeroed(model));
+    assertThat(OnnxNetwork.read(file).parameters()).isEqualTo(model.weights().dense());
     assertThat(OnnxFile.read(file).offsets()).isEqualTo(offsets);
     try (OrtSession session = RUNTIME.createSession(file.toString())) {
       Predictor ours = OnnxFile.read(file).predictor(1);
@@ -369,12 +349,6 @@ class OnnxFileTest {
         }
       }
     }
-  }
-
-  private static float[] zeroed(TrainedModel model) {
-    float[] parameters = model.parameters().clone();
-    model.mask().zeroPruned(parameters);
-    return parameters;
   }
 
   /** The table's cells; missing values are NaN or an empty word. */
@@ -433,8 +407,7 @@ class OnnxFileTest {
             plain.architecture(),
             Loss.SQUARED_ERROR,
             data,
-            plain.mask(),
-            plain.parameters(),
+            plain.weights(),
             "",
             List.of());
     FloatBuffer sample = FloatBuffer.wrap(new float[] {1, -2, 0.5f});
@@ -453,7 +426,7 @@ class OnnxFileTest {
     assertThat(read.data().target()).contains(new Target(0, 1, unit));
     float[] number = new float[1];
     Network network = Network.forInference(read.architecture().stack(), 1, KernelPolicy.DEFAULT);
-    network.load(read.parameters(), read.mask());
+    network.load(read.weights());
     network.infer(sample, number);
     return number[0];
   }

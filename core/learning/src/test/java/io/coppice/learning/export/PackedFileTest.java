@@ -10,23 +10,32 @@ import static org.assertj.core.api.Assertions.within;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.TensorInfo;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.export.ExportedFile.Difference;
+import io.coppice.learning.onnx.PackedWeights;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.QuantisedWeights;
+import io.coppice.learning.onnx.SparseTensor;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.NodeProto;
 import io.coppice.learning.onnx.proto.TensorProto;
 import io.coppice.learning.solve.NoveltyDetector;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.IntBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.assertj.core.api.AbstractThrowableAssert;
@@ -35,6 +44,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -52,10 +62,11 @@ class PackedFileTest {
   }
 
   private static TrainedModel lenet(double density, Precision precision) {
-    TrainedModel model = TestModels.of(LENET, 3);
-    return RoundedModel.of(
-        model.with(LENET, RandomMask.of(model.layout(), density, 1), model.parameters()),
-        precision);
+    return RoundedModel.of(pruned(LENET, density), precision);
+  }
+
+  private static TrainedModel pruned(Architecture network, double density) {
+    return TestModels.of(network, RandomMask.of(network.layout(), density, 1), 3);
   }
 
   static Stream<Architecture> networks() throws IOException {
@@ -90,6 +101,13 @@ class PackedFileTest {
     assertThat(OnnxFile.size(lenet(density, precision), "1")).isBetween(most - 3000, most);
   }
 
+  @ParameterizedTest
+  @EnumSource(Precision.class)
+  void estimatesTheUnprunedSizeFromAPrunedModel(Precision precision) {
+    assertThat(OnnxFile.unprunedSize(lenet(0.02, precision), "1"))
+        .isCloseTo(OnnxFile.size(lenet(1, precision), "1"), within(650L));
+  }
+
   @Test
   void aDenseNetworkStaysDenseAndNeedsNoBitmap() throws IOException {
     Path file = write(lenet(1, Precision.INT8));
@@ -107,6 +125,50 @@ class PackedFileTest {
 
     assertThat(read.grownSince(model.mask())).containsOnly(0);
     assertThat(read.density()).isCloseTo(density, within(0.02));
+  }
+
+  /** Not compact, because so few random weights would leave nothing of the network. */
+  @ParameterizedTest
+  @MethodSource("networks")
+  @Tag("slow")
+  void everyReaderComputesListedWeights(Architecture network) throws Exception {
+    for (Precision precision : Precision.values()) {
+      TrainedModel model = RoundedModel.of(pruned(network, 0.03), precision);
+      Path listed = write(model);
+      TrainedModel read = OnnxFile.read(listed);
+      Path plain = directory.resolve("plain.onnx");
+      OnnxFile.write(RoundedModel.of(model, Precision.FLOAT32), "1", plain, false);
+
+      assertThat(PackedWeights.isIn(parse(plain).build())).isFalse();
+      assertThat(distance(logits(read), logits(model))).isLessThan(1e-5);
+      assertThat(distance(results(listed, network.stack()), results(plain, network.stack())))
+          .isLessThan(1e-5);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"INT8, 5", "INT16, 6", "FLOAT32, 8"})
+  void aVerySparseTensorTakesBytesOnlyForItsActiveWeights(Precision precision, int bytes)
+      throws IOException {
+    TrainedModel model =
+        RoundedModel.of(pruned(new Architecture("logistic", 1, 300, 300, 10), 0.006), precision);
+    Path file = write(model);
+
+    assertThat(Files.size(file) - bytes * model.mask().kept()).isBetween(0L, 2000L);
+    assertThat(OnnxFile.read(file).weights()).isEqualTo(model.weights());
+  }
+
+  @Test
+  void bothFloatFilesAreExportsOfTheirModel() throws IOException {
+    TrainedModel model = pruned(LENET, 0.01);
+    Path plain = directory.resolve("plain.onnx");
+    OnnxFile.write(model, "1", plain, false);
+
+    assertThat(Files.size(plain)).isGreaterThan(4L * LENET.layout().size());
+    for (Path file : List.of(plain, write(model))) {
+      assertThat(new ExportedFile(file).compareWith(model, "1")).isEqualTo(Difference.NONE);
+      assertThat(OnnxFile.read(file).weights()).isEqualTo(model.weights());
+    }
   }
 
   /** ONNX Runtime holds all these tensors at once while it loads a file. */
@@ -131,12 +193,12 @@ class PackedFileTest {
 
   @Test
   void layersWithoutActiveWeightsStillLoad() throws Exception {
-    TrainedModel some = TestModels.of(LENET, 3);
     Mask none = Mask.of(LENET.layout(), Stream.generate(BitSet::new).limit(5).toList());
-    TrainedModel model = some.with(LENET, none, some.parameters());
+    TrainedModel model = TestModels.of(LENET, none, 3);
     Path packed = write(RoundedModel.of(model, Precision.INT8));
 
-    assertThat(OnnxFile.read(packed).parameters()).isEqualTo(none.appliedTo(some.parameters()));
+    assertThat(OnnxFile.read(packed).weights().dense()).isEqualTo(model.weights().dense());
+    assertThat(OnnxFile.read(packed).mask().kept(2)).isZero();
     assertThat(part(parse(packed).getGraphBuilder(), "Z").getDimsList()).containsExactly(1L, 1L);
     assertThat(results(packed, LENET.stack())).isEqualTo(results(write(model), LENET.stack()));
   }
@@ -145,7 +207,7 @@ class PackedFileTest {
   void theErrorsOfARowCancel() {
     float[] weights = {127, 3.4f, 0, 5.45f, -1.6f, 8.4f, 2.3f};
 
-    assertThat(QuantisedWeights.of(weights, 1, Precision.INT8).levels())
+    assertThat(QuantisedWeights.of(SparseTensor.of(weights), 1, Precision.INT8).levels())
         .containsExactly(127, 4, 0, 6, -2, 8, 2);
   }
 
@@ -153,19 +215,26 @@ class PackedFileTest {
   void theHeadKeepsReadingAFeatureWithTinyWeights() throws IOException {
     Architecture head = new Architecture("logistic", 3, 1, 1, 2);
     float[] parameters = {9, 1e-3f, 0, -9, -1e-3f, 0, 0, 0};
-    TrainedModel model = TestModels.of(head, 1).with(head, Mask.full(head.layout()), parameters);
+    TrainedModel model = TestModels.of(head, 1).with(head, Weights.full(head.layout(), parameters));
     TrainedModel read = OnnxFile.read(write(RoundedModel.of(model, Precision.INT8)));
 
-    assertThat(NoveltyDetector.usedFeatures(head.stack(), read.parameters())).containsExactly(0, 1);
+    assertThat(NoveltyDetector.usedFeatures(head.stack(), read.weights())).containsExactly(0, 1);
   }
 
   private static ModelProto.Builder parse(Path file) throws IOException {
     return ModelProto.parseFrom(Files.readAllBytes(file)).toBuilder();
   }
 
+  /** A part of the packed tensor {@code fc1.weight}. */
   private static TensorProto.Builder part(GraphProto.Builder graph, String role) {
+    String prefix =
+        graph.getNodeList().stream()
+            .filter(node -> node.getOutput(0).equals("fc1.weight"))
+            .map(node -> node.getInput(0).substring(0, "~p2".length()))
+            .findFirst()
+            .orElseThrow();
     return graph.getInitializerBuilderList().stream()
-        .filter(tensor -> tensor.getName().equals("~p2" + role))
+        .filter(tensor -> tensor.getName().equals(prefix + role))
         .findFirst()
         .orElseThrow();
   }
@@ -187,7 +256,12 @@ class PackedFileTest {
 
   private AbstractThrowableAssert<?, ?> assertRefused(Consumer<GraphProto.Builder> change)
       throws IOException {
-    Path file = write(lenet(0.25, Precision.INT8));
+    return assertRefused(lenet(0.25, Precision.INT8), change);
+  }
+
+  private AbstractThrowableAssert<?, ?> assertRefused(
+      TrainedModel intact, Consumer<GraphProto.Builder> change) throws IOException {
+    Path file = write(intact);
     ModelProto.Builder model = parse(file);
     change.accept(model.getGraphBuilder());
     Files.write(file, model.build().toByteArray());
@@ -217,5 +291,73 @@ class PackedFileTest {
                   .forEach(end -> end.setInt64Data(1, weights));
             })
         .hasMessageContaining("at most 33,554,432 are allowed");
+  }
+
+  private static Consumer<GraphProto.Builder> positions(Consumer<IntBuffer> change) {
+    return graph -> {
+      byte[] bytes = part(graph, "P").getRawData().toByteArray();
+      change.accept(ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asIntBuffer());
+      part(graph, "P").setRawData(ByteString.copyFrom(bytes));
+    };
+  }
+
+  static Stream<Consumer<GraphProto.Builder>> damagedLists() {
+    return Stream.of(
+        positions(list -> list.put(1, list.get(0))),
+        positions(list -> list.put(0, list.get(2))),
+        positions(list -> list.put(0, -1)),
+        positions(list -> list.put(list.limit() - 1, 120 * 400)),
+        graph -> part(graph, "P").setRawData(part(graph, "P").getRawData().substring(4)),
+        graph -> part(graph, "P").setRawData(part(graph, "P").getRawData().substring(1)),
+        graph -> part(graph, "P").setDataType(TensorProto.DataType.INT64_VALUE),
+        graph -> part(graph, "P").addInt32Data(7),
+        graph -> part(graph, "P").setName(part(graph, "P").getName().replace("P", "B")),
+        graph -> part(graph, "D").setInt64Data(1, 1L << 33));
+  }
+
+  @ParameterizedTest
+  @MethodSource("damagedLists")
+  void aDamagedListIsRefusedInOneSentence(Consumer<GraphProto.Builder> damage) throws IOException {
+    for (Precision precision : Precision.values()) {
+      assertRefused(lenet(0.02, precision), damage)
+          .hasMessageFindingMatch("packed weights are damaged|too large");
+    }
+  }
+
+  @Test
+  void aValidListCannotClaimAnySize() throws IOException {
+    assertRefused(
+            lenet(0.02, Precision.INT8),
+            graph -> {
+              part(graph, "D").setInt64Data(1, 4_000_000);
+              graph.getInitializerBuilderList().stream()
+                  .filter(tensor -> tensor.getInt64DataList().equals(List.of(1L, 120L * 400)))
+                  .forEach(end -> end.setInt64Data(1, 120 * 4_000_000));
+            })
+        .hasMessageContaining("at most 134,217,728 are allowed");
+  }
+
+  /** Changes single bytes in the shapes, types, names and first values of tensors. */
+  @ParameterizedTest
+  @EnumSource(Precision.class)
+  void aMutatedFileIsReadOrRefused(Precision precision) throws IOException {
+    Path file = write(lenet(0.02, precision));
+    ModelProto intact = parse(file).build();
+    Random random = new Random(1);
+    for (int i = 0; i < 200; i++) {
+      ModelProto.Builder model = intact.toBuilder();
+      GraphProto.Builder graph = model.getGraphBuilder();
+      TensorProto.Builder tensor =
+          graph.getInitializerBuilder(random.nextInt(graph.getInitializerCount()));
+      byte[] bytes = tensor.build().toByteArray();
+      bytes[random.nextInt(Math.min(bytes.length, 40))] = (byte) random.nextInt();
+      try {
+        tensor.clear().mergeFrom(bytes);
+        Files.write(file, model.build().toByteArray());
+        logits(OnnxFile.read(file));
+      } catch (InvalidProtocolBufferException | DataFormatException e) {
+        assertThat(e).message().isNotBlank();
+      }
+    }
   }
 }

@@ -3,9 +3,9 @@ package io.coppice.learning.export;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.Architecture;
-import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -18,8 +18,10 @@ final class TestModels {
   private TestModels() {}
 
   static TrainedModel of(Architecture architecture, long seed) {
-    LayerStack stack = architecture.stack();
-    Mask mask = mask(stack.layout(), seed);
+    return of(architecture, mask(architecture.layout(), seed), seed);
+  }
+
+  static TrainedModel of(Architecture architecture, Mask mask, long seed) {
     return new TrainedModel(
         "digits",
         6,
@@ -27,15 +29,14 @@ final class TestModels {
         architecture,
         Loss.SOFTMAX_CROSS_ENTROPY,
         DataSpec.numbered(architecture.classes()),
-        mask,
-        parameters(stack.layout(), mask, seed),
+        weights(mask, seed),
         "",
         List.of());
   }
 
   static TrainedModel weighted(TrainedModel m, Loss loss, List<Double> offsets) {
     return new TrainedModel(
-        "run", 1, 1, m.architecture(), loss, m.data(), m.mask(), m.parameters(), "", offsets);
+        "run", 1, 1, m.architecture(), loss, m.data(), m.weights(), "", offsets);
   }
 
   /** Keeps a different share of the weights in each layer, from a tenth to nine tenths. */
@@ -56,9 +57,10 @@ final class TestModels {
   /**
    * Active weights have the size that keeps the values of all layers near 1 (He et al., 2015), so
    * later biases cannot hide a layer. Batch normalisations have different statistics and scales in
-   * every channel. Pruned weights are not 0.
+   * every channel.
    */
-  static float[] parameters(ParameterLayout layout, Mask mask, long seed) {
+  static Weights weights(Mask mask, long seed) {
+    ParameterLayout layout = mask.layout();
     SplittableRandom random = new SplittableRandom(seed + 1);
     float[] parameters = new float[layout.size()];
     int layer = 0;
@@ -77,6 +79,6 @@ final class TestModels {
                 };
       }
     }
-    return parameters;
+    return Weights.ofDense(mask, parameters);
   }
 }

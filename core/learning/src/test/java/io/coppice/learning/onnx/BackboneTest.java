@@ -2,8 +2,8 @@ package io.coppice.learning.onnx;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.PixelScaling;
 import io.coppice.engine.nn.Architecture;
@@ -47,7 +47,7 @@ class BackboneTest {
       last = Protos.node(graph, type, type, last).getOutput(0);
     }
     graph.addOutputBuilder().setName(last);
-    return new Backbone(model.build(), "own");
+    return new Backbone(new OnnxSource(model.build()), "own");
   }
 
   @ParameterizedTest
@@ -113,8 +113,7 @@ class BackboneTest {
             grown,
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(3).scaledBy(PixelScaling.none(3)),
-            Mask.full(grown.layout()),
-            InitialParameters.of(grown, 0),
+            Weights.full(grown.layout(), InitialParameters.of(grown, 0)),
             "",
             List.of()),
         "1",

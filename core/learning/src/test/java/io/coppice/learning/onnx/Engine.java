@@ -1,7 +1,7 @@
 package io.coppice.learning.onnx;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.LayerStack;
@@ -51,7 +51,7 @@ final class Engine {
         training
             ? Network.forTraining(stack, samples, KernelPolicy.DEFAULT)
             : Network.forInference(stack, samples, KernelPolicy.DEFAULT);
-    network.load(parameters, Mask.full(stack.layout()));
+    network.load(Weights.full(stack.layout(), parameters));
     network.forward(inputs, outputs);
     return outputs;
   }

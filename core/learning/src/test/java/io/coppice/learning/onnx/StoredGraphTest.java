@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
@@ -46,8 +47,7 @@ class StoredGraphTest {
     ModelProto original = file(name);
     OnnxNetwork network = OnnxNetwork.of(original);
     Mask mask = RandomMask.of(network.stack().layout(), 0.5, 1);
-    float[] parameters = network.parameters();
-    mask.zeroPruned(parameters);
+    float[] parameters = Weights.ofDense(mask, network.parameters()).dense();
     ModelProto exported = network.withParameters(parameters);
 
     assertThat(exported.getGraph().getInput(0).getName())
@@ -55,6 +55,8 @@ class StoredGraphTest {
     assertThat(exported.getGraph().getOutput(0).getName())
         .isEqualTo(original.getGraph().getOutput(0).getName());
     assertThat(shapes(exported)).containsAllEntriesOf(shapes(original));
+    assertThat(OnnxNetwork.of(exported).weights())
+        .isEqualTo(Weights.ofNonZero(mask.layout(), parameters));
     for (int samples : new int[] {1, 5}) {
       float[] inputs = random(samples * network.stack().input().size());
       assertThat(
@@ -91,7 +93,7 @@ class StoredGraphTest {
     float[] image = random(784);
     float[] logits = new float[10];
     Network engine = Network.forInference(architecture.stack(), 1, KernelPolicy.DEFAULT);
-    engine.load(network.parameters(), Mask.full(architecture.layout()));
+    engine.load(Weights.full(architecture.layout(), network.parameters()));
     engine.infer(image, logits);
     assertThat(logits).isEqualTo(Engine.classify(network, image));
   }

@@ -3,6 +3,7 @@ package io.coppice.learning.onnx;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.KaimingUniform;
@@ -44,6 +45,7 @@ class VanishingSignalTest {
   }
 
   private static Optional<Diagnostic> warning(Architecture network) {
-    return VanishingSignal.in(network.stack(), InitialParameters.of(network, 0));
+    return VanishingSignal.in(
+        network.stack(), Weights.full(network.layout(), InitialParameters.of(network, 0)));
   }
 }

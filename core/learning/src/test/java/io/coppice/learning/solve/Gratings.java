@@ -1,6 +1,6 @@
 package io.coppice.learning.solve;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
@@ -59,8 +59,7 @@ public final class Gratings {
             network,
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.numbered(classes),
-            Mask.full(network.layout()),
-            InitialParameters.of(network, 1),
+            Weights.full(network.layout(), InitialParameters.of(network, 1)),
             "",
             List.of()),
         "test",

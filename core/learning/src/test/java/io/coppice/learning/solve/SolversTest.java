@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
@@ -35,8 +36,8 @@ import org.junit.jupiter.api.Test;
 class SolversTest {
 
   private static final Architecture NETWORK = Gratings.network(4);
-  private static final float[] RANDOM = InitialParameters.of(NETWORK, 1);
-  private static final Mask FULL = Mask.full(NETWORK.layout());
+  private static final Weights RANDOM =
+      Weights.full(NETWORK.layout(), InitialParameters.of(NETWORK, 1));
   private static final CuttableChannels CHANNELS = new CuttableChannels(NETWORK.stack());
   private static final Dataset TRAIN = Gratings.images(240, 4, 1);
   private static final Dataset TEST = Gratings.images(200, 4, 2);
@@ -48,9 +49,9 @@ class SolversTest {
     return new ChannelSurgeon(NETWORK.stack(), () -> limit);
   }
 
-  private static double accuracy(float[] model, Mask mask) {
+  private static double accuracy(Weights model) {
     Evaluator evaluator = new Evaluator(NETWORK, Loss.SOFTMAX_CROSS_ENTROPY);
-    return evaluator.evaluate(model, mask, TEST).accuracy();
+    return evaluator.evaluate(model, TEST).accuracy();
   }
 
   private static Dataset where(IntPredicate label) {
@@ -58,46 +59,51 @@ class SolversTest {
         IntStream.range(0, TRAIN.size()).filter(i -> label.test(TRAIN.label(i))).toArray());
   }
 
-  private static Mask mask(float[] model) {
+  private static Mask mask(Weights model) {
     UnitMasks masks = new UnitMasks(Units.of(NETWORK.stack()), NETWORK.layout());
-    return masks.mask(masks.active(Mask.ofNonZero(NETWORK.layout(), model)));
+    return masks.mask(masks.active(Mask.ofNonZero(NETWORK.layout(), model.dense())));
   }
 
-  private static NetworkSize cost(float[] model) {
+  /** The model without the channels that the surgeon has set to zero. */
+  private static Weights pruned(Weights model) {
+    return model.under(mask(model));
+  }
+
+  private static NetworkSize cost(Weights model) {
     return NetworkSize.of(CompactStack.of(NETWORK.stack(), mask(model)).stack());
   }
 
   @Test
   void headTellsEvenMirrorImagesApart() {
-    assertThat(accuracy(RANDOM, FULL)).isLessThan(0.5);
-    assertThat(accuracy(head.solve(TRAIN, RANDOM), FULL)).isGreaterThan(0.97);
+    assertThat(accuracy(RANDOM)).isLessThan(0.5);
+    assertThat(accuracy(head.solve(TRAIN, RANDOM))).isGreaterThan(0.97);
   }
 
   @Test
   void sitesWithoutACommonClassGetThePooledModel() {
     for (Solver solver : List.of(head, surgeon)) {
-      double[] sums = solver.sums(where(label -> label == 0), RANDOM, FULL);
-      Gram.addScaled(sums, 1, solver.sums(where(label -> label > 0), RANDOM, FULL));
+      double[] sums = solver.sums(where(label -> label == 0), RANDOM);
+      Gram.addScaled(sums, 1, solver.sums(where(label -> label > 0), RANDOM));
 
-      assertThat(solver.solve(sums, RANDOM, FULL))
+      assertThat(solver.solve(sums, RANDOM).values())
           .containsExactly(
-              solver.solve(solver.sums(TRAIN, RANDOM, FULL), RANDOM, FULL), within(1e-3f));
+              solver.solve(solver.sums(TRAIN, RANDOM), RANDOM).values(), within(1e-3f));
     }
   }
 
   @Test
   void classWithoutImagesIsNamedAndTakesNoAnswers() {
-    float[] model = head.solve(where(label -> label != 3), RANDOM);
+    Weights model = head.solve(where(label -> label != 3), RANDOM);
 
     assertThat(head.unseen(model)).containsExactly(3);
     assertThat(
-            Mask.ofNonZero(NETWORK.layout(), model)
+            Mask.ofNonZero(NETWORK.layout(), model.dense())
                 .bits(NETWORK.layout().prunable().size() - 1)
                 .get(3 * 160, 4 * 160)
                 .cardinality())
         .as("an exported file can still learn it")
         .isEqualTo(160);
-    assertThat(accuracy(model, FULL)).isBetween(0.73, 0.75);
+    assertThat(accuracy(model)).isBetween(0.73, 0.75);
   }
 
   @Test
@@ -108,29 +114,31 @@ class SolversTest {
             IntStream.range(0, 3)
                 .flatMap(c -> Arrays.stream(classes[c]).limit(20L * (c + 1)))
                 .toArray());
-    float[] common = head.solve(uneven, RANDOM); // shares of 1/6, 1/3, 1/2 and 0
+    Weights common = head.solve(uneven, RANDOM); // shares of 1/6, 1/3, 1/2 and 0
 
-    float[] wanted = common.clone();
+    float[] wanted = common.dense();
     wanted[wanted.length - 4] += (float) Math.log(0.1 + 0.9 * 3);
     wanted[wanted.length - 3] += (float) Math.log(0.1 + 0.9 * 1.5);
     wanted[wanted.length - 2] += (float) Math.log(0.1);
-    assertThat(head.withSharesOf(where(label -> label != 2), common).orElseThrow())
+    assertThat(head.withSharesOf(where(label -> label != 2), common).orElseThrow().values())
         .containsExactly(wanted, within(1e-3f));
     assertThat(head.withSharesOf(uneven.subset(IntStream.range(5, 120).toArray()), common))
         .as("nearly the common shares")
         .isEmpty();
-    assertThat(head.withSharesOf(TRAIN, new float[common.length])).as("no head").isEmpty();
+    assertThat(head.withSharesOf(TRAIN, Weights.zeros(common.mask()))).as("no head").isEmpty();
   }
 
   @Test
   void headReadsOnlyWhatTheMaskAllows() {
-    float[] holes = RANDOM.clone();
+    float[] holes = RANDOM.dense();
     Arrays.fill(holes, head.weight().offset(), head.weight().offset() + 60, 0);
-    Mask mask = Mask.ofNonZero(NETWORK.layout(), holes);
+    Weights before = Weights.ofNonZero(NETWORK.layout(), holes);
 
-    float[] model = head.solve(head.sums(TRAIN, holes, mask), holes, mask);
+    Weights model = head.solve(head.sums(TRAIN, before), before);
 
-    assertThat(accuracy(model, mask)).isGreaterThan(0.97);
+    assertThat(model.mask()).isEqualTo(before.mask());
+
+    assertThat(accuracy(model)).isGreaterThan(0.97);
   }
 
   @Test
@@ -150,20 +158,17 @@ class SolversTest {
 
   @Test
   void repairKeepsTheAnswersThatPlainCuttingLoses() {
-    float[] repaired =
-        surgeon(new NetworkSize(3000, 100_000))
-            .solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
-    Mask mask = mask(repaired);
+    Weights repaired =
+        pruned(surgeon(new NetworkSize(3000, 100_000)).solve(surgeon.sums(TRAIN, RANDOM), RANDOM));
 
-    assertThat(accuracy(repaired, mask)).isGreaterThan(0.95);
-    assertThat(accuracy(head.solve(TRAIN, RANDOM), mask)).isLessThan(0.7);
-    assertThat(accuracy(head.solve(head.sums(TRAIN, repaired, mask), repaired, mask), mask))
-        .isGreaterThan(0.97);
+    assertThat(accuracy(repaired)).isGreaterThan(0.95);
+    assertThat(accuracy(head.solve(TRAIN, RANDOM).under(repaired.mask()))).isLessThan(0.7);
+    assertThat(accuracy(head.solve(head.sums(TRAIN, repaired), repaired))).isGreaterThan(0.97);
   }
 
   @Test
   void cutMeetsEveryLimitThatCanBeMet() {
-    double[] sums = surgeon.sums(TRAIN, RANDOM, FULL);
+    double[] sums = surgeon.sums(TRAIN, RANDOM);
     NetworkSize whole = NetworkSize.of(NETWORK.stack());
     NetworkSize least = NetworkSize.of(CHANNELS.smallest());
     Random random = new Random(1);
@@ -173,17 +178,17 @@ class SolversTest {
               random.nextLong(least.bytes(), whole.bytes()),
               random.nextLong(least.multiplications(), whole.multiplications()));
 
-      NetworkSize left = cost(surgeon(limit).solve(sums, RANDOM, FULL));
+      NetworkSize left = cost(surgeon(limit).solve(sums, RANDOM));
 
       assertThat(left.exceeds(limit)).as("%s within %s", left, limit).isFalse();
     }
-    assertThat(cost(surgeon(least).solve(sums, RANDOM, FULL)).exceeds(least)).isFalse();
+    assertThat(cost(surgeon(least).solve(sums, RANDOM)).exceeds(least)).isFalse();
   }
 
   /** These channels are large and cannot be estimated, but the next layer nearly ignores them. */
   @Test
   void channelsThatTheTaskDoesNotNeedGoFirst() {
-    float[] model = RANDOM.clone();
+    float[] model = RANDOM.dense();
     ParameterTensor mix = NETWORK.layout().find("mix", Role.WEIGHT).orElseThrow();
     ParameterTensor features = NETWORK.layout().find("features", Role.WEIGHT).orElseThrow();
     for (int i = 0; i < mix.size(); i++) { // only the first 8 outputs read the first 8 inputs
@@ -196,7 +201,8 @@ class SolversTest {
         new NetworkSize(
             Long.MAX_VALUE, NetworkSize.of(NETWORK.stack()).multiplications() - 120_000);
 
-    float[] cut = surgeon(limit).solve(surgeon.sums(TRAIN, model, FULL), model, FULL);
+    Weights before = RANDOM.with(model);
+    float[] cut = surgeon(limit).solve(surgeon.sums(TRAIN, before), before).dense();
 
     assertThat(Arrays.copyOfRange(cut, mix.end() - 64, mix.end() - 56)).containsOnly(0f);
   }
@@ -204,22 +210,20 @@ class SolversTest {
   @Test
   void noveltyDetectorIgnoresCutFeatures() {
     Dataset known = where(label -> label < 2);
-    float[] cut =
-        surgeon(new NetworkSize(6000, 300_000))
-            .solve(surgeon.sums(known, RANDOM, FULL), RANDOM, FULL);
-    Mask mask = mask(cut);
-    double[] sums = head.sums(known, cut, mask);
-    float[] model = mask.appliedTo(head.solve(sums, cut, mask));
+    Weights cut =
+        pruned(surgeon(new NetworkSize(6000, 300_000)).solve(surgeon.sums(known, RANDOM), RANDOM));
+    double[] sums = head.sums(known, cut);
+    Weights model = head.solve(sums, cut);
     NoveltyDetector detector =
-        head.known(sums, model).limitedBy(known, false, NETWORK.stack(), model, mask);
+        head.known(sums, model).limitedBy(known, false, NETWORK.stack(), model);
 
-    CompactStack compact = CompactStack.of(NETWORK.stack(), mask);
-    float[] exported = compact.parameters(model);
+    CompactStack compact = CompactStack.of(NETWORK.stack(), model.mask());
+    Weights exported = compact.weights(model);
     int[] used = NoveltyDetector.usedFeatures(compact.stack(), exported);
     assertThat(used).hasSizeLessThan(160);
     assertThat(detector.belongsTo(compact.stack(), exported)).isTrue();
     int[] accepted = new int[4];
-    ForwardPass pass = new ForwardPass(compact.stack(), exported, compact.mask());
+    ForwardPass pass = new ForwardPass(compact.stack(), exported);
     for (int image = 0; image < TEST.size(); image++) {
       pass.run(TEST, image);
       accepted[TEST.label(image)] += detector.isKnown(pass.input("head"), used) ? 1 : 0;
@@ -230,12 +234,12 @@ class SolversTest {
 
   @Test
   void secondCutBringsNothingBack() {
-    float[] once = surgeon.solve(surgeon.sums(TRAIN, RANDOM, FULL), RANDOM, FULL);
-    double[] sums = surgeon.sums(TRAIN, once, mask(once));
+    Weights once = pruned(surgeon.solve(surgeon.sums(TRAIN, RANDOM), RANDOM));
+    double[] sums = surgeon.sums(TRAIN, once);
 
-    Mask smaller = mask(surgeon(new NetworkSize(3000, 100_000)).solve(sums, once, mask(once)));
+    Mask smaller = mask(surgeon(new NetworkSize(3000, 100_000)).solve(sums, once));
 
-    assertThat(mask(surgeon.solve(sums, once, mask(once)))).isEqualTo(mask(once));
+    assertThat(mask(surgeon.solve(sums, once))).isEqualTo(mask(once));
     assertThat(smaller.kept()).isLessThan(mask(once).kept());
     assertThat(smaller.grownSince(mask(once))).containsOnly(0);
   }
@@ -260,8 +264,7 @@ class SolversTest {
   void garbageIsNoticed() {
     for (Solver solver : List.of(head, surgeon)) {
       double[] sums = new Random(1).doubles(solver.length(), -1e9, 1e9).toArray();
-      assertThatThrownBy(() -> solver.solve(sums, RANDOM, FULL))
-          .isInstanceOf(ArithmeticException.class);
+      assertThatThrownBy(() -> solver.solve(sums, RANDOM)).isInstanceOf(ArithmeticException.class);
     }
   }
 
@@ -277,10 +280,8 @@ class SolversTest {
     IntStream.range(0, 4).forEach(c -> ofLayers.put(Gram.length(160) + c * 321, 30 + c)); // images
     grams.forEach(gram -> gram.write(ofLayers));
 
-    assertThat(
-            List.of(
-                surgeon.solve(ofLayers.array(), RANDOM, FULL), head.solve(ofHead, RANDOM, FULL)))
-        .extracting(Arrays::hashCode)
+    assertThat(List.of(surgeon.solve(ofLayers.array(), RANDOM), head.solve(ofHead, RANDOM)))
+        .extracting(model -> Arrays.hashCode(model.values()))
         .containsExactly(-981848416, 1608322582);
   }
 

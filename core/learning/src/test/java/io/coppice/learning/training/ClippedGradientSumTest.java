@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -30,6 +31,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Without a record, the sum changes by at most the reach. The whole guarantee rests on that. */
@@ -44,7 +46,7 @@ class ClippedGradientSumTest {
 
   private static long[] sum(Architecture network, Dataset data, float[] model, Mask mask) {
     LocalTrainer trainer = new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1);
-    return ClippedGradientSum.of(trainer, data, model, mask, REACH).numbers();
+    return ClippedGradientSum.of(trainer, data, Weights.ofDense(mask, model), REACH).numbers();
   }
 
   private static double length(long[] numbers) {
@@ -95,20 +97,25 @@ class ClippedGradientSumTest {
     }
   }
 
-  @Test
-  void aNetworkWithCutUnitsHasTheGradientsOfTheWholeOne() {
+  @ParameterizedTest
+  @CsvSource({"16, 1", "16, 0.6", "1000, 0.3"})
+  void aPrunedNetworkHasTheGradientsOfTheWholeOne(int keptUnits, double density) {
     Architecture network = new Architecture("tabular", 3, 1, 1, 2);
     Dataset data =
         Dataset.ofFloats(new Dataset.Shape(3, 1, 1, 2), new float[][] {{1, -2, 3}}, new int[] {1});
     Units units = Units.of(network.stack());
     BitSet active = units.all();
-    units.groups().forEach(group -> Arrays.stream(group.units()).skip(16).forEach(active::clear));
-    Mask mask = new UnitMasks(units, network.layout()).mask(active);
+    units
+        .groups()
+        .forEach(group -> Arrays.stream(group.units()).skip(keptUnits).forEach(active::clear));
+    Mask mask =
+        new UnitMasks(units, network.layout())
+            .within(RandomMask.of(network.layout(), density, 1), active);
     float[] model = InitialParameters.of(network, 1);
     // Importance needs all units, so this trainer cuts none.
     float[] step =
         new LocalTrainer(network, Loss.SOFTMAX_CROSS_ENTROPY, 1)
-            .train(data, new int[1], 1, model, mask, 1, new float[model.length])
+            .train(data, new int[1], 1, Weights.ofDense(mask, model), 1, new float[model.length])
             .activeDelta();
     long[] expected = new long[step.length];
     ClippedGradientSum.add(step, REACH, expected);
@@ -175,7 +182,7 @@ class ClippedGradientSumTest {
     Function<Dataset, long[]> sum =
         rows ->
             ClippedGradientSum.byError(
-                    trainer, rows, model, Mask.full(network.layout()), REACH, weights)
+                    trainer, rows, Weights.full(network.layout(), model), REACH, weights)
                 .numbers();
 
     long[] with = sum.apply(data);

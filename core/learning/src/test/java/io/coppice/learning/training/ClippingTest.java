@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
@@ -20,7 +21,7 @@ class ClippingTest {
   private static final Mask MASK =
       Mask.ofNonZero(NETWORK.layout(), Numbers.floats(NETWORK.layout().size(), i -> i % 3));
 
-  private final float[] model = InitialParameters.of(NETWORK, 1);
+  private final Weights model = Weights.ofDense(MASK, InitialParameters.of(NETWORK, 1));
   private final LocalTrainer trainer = new LocalTrainer(NETWORK, LOSS, 2, 2);
 
   private static Dataset rows(float size) {
@@ -31,18 +32,17 @@ class ClippingTest {
 
   private float[] delta(float size, float[] importance, int... samples) {
     return trainer
-        .train(rows(size), samples, samples.length / 2, model, MASK, 0.1, importance)
+        .train(rows(size), samples, samples.length / 2, model, 0.1, importance)
         .activeDelta();
   }
 
   @Test
   void shortGradientsGivePlainSgdAndItsImportance() {
-    float[] expected = new float[model.length];
-    float[] importance = new float[model.length];
+    float[] expected = new float[NETWORK.layout().size()];
+    float[] importance = new float[NETWORK.layout().size()];
     int[] samples = {0, 0, 0, 1};
     LocalUpdate plain =
-        new LocalTrainer(NETWORK, LOSS, 2)
-            .train(rows(0.1f), samples, 2, model, MASK, 0.1, expected);
+        new LocalTrainer(NETWORK, LOSS, 2).train(rows(0.1f), samples, 2, model, 0.1, expected);
     assertThat(delta(0.1f, importance, samples))
         .containsExactly(plain.activeDelta(), within(1e-6f));
     assertThat(importance).containsExactly(expected, within(1e-5f));
@@ -58,10 +58,9 @@ class ClippingTest {
 
   @Test
   void noModelGivesAPersonMoreThanTheCap() {
-    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1e6f)))
+    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, rows(1e6f)))
         .containsExactlyInAnyOrder(0, 1.5);
-    Arrays.fill(model, Float.NaN);
-    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, MASK, rows(1)))
-        .containsExactly(1.5, 1.5);
+    Arrays.fill(model.values(), Float.NaN);
+    assertThat(new CappedError(NETWORK, LOSS, 1.5).of(model, rows(1))).containsExactly(1.5, 1.5);
   }
 }

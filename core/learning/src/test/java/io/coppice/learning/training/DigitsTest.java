@@ -2,7 +2,7 @@ package io.coppice.learning.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -31,18 +31,17 @@ class DigitsTest {
     Dataset train = Datasets.open(DIGITS, Split.TRAIN);
     Dataset test = Datasets.open(DIGITS, Split.TEST);
     Architecture lenet = new Architecture("lenet5", 1, 28, 28, 10);
-    float[] model = InitialParameters.of(lenet, 1);
-    Mask mask = Lamp.prune(Mask.full(lenet.layout()), model, 0.3);
+    Weights full = Weights.full(lenet.layout(), InitialParameters.of(lenet, 1));
+    Weights model = full.under(Lamp.prune(full, 0.3));
     BatchSequence batches = new BatchSequence(train.size(), 1, "agent");
     LocalTrainer trainer = new LocalTrainer(lenet, loss, BATCH);
     Evaluator evaluator = new Evaluator(lenet, loss);
-    Evaluation before = evaluator.evaluate(model, mask, test);
+    Evaluation before = evaluator.evaluate(model, test);
     for (int round = 0; round < 160; round++) {
       int[] indices = batches.indices(round, STEPS, BATCH);
-      LocalUpdate update = trainer.train(train, indices, STEPS, model, mask, learningRate, null);
-      mask.scatterAdd(update.activeDelta(), model);
+      trainer.train(train, indices, STEPS, model, learningRate, null).addTo(model);
     }
-    Evaluation after = evaluator.evaluate(model, mask, test);
+    Evaluation after = evaluator.evaluate(model, test);
     assertThat(before.accuracy()).isLessThan(0.3);
     assertThat(after.accuracy()).isGreaterThan(0.9);
     assertThat(after.meanLoss()).isLessThan(before.meanLoss() / 3);

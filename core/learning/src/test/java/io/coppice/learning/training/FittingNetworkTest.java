@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.Network;
 import io.coppice.engine.nn.Architecture;
@@ -46,22 +47,22 @@ class FittingNetworkTest {
     Units units = Units.of(architecture.stack());
     BitSet active = someUnits(units);
     Mask mask = new UnitMasks(units, layout).mask(active);
-    float[] model = InitialParameters.of(architecture, 1);
+    Weights model = Weights.ofDense(mask, InitialParameters.of(architecture, 1));
     Dataset data = CostProfiler.randomSamples(architecture, STEPS * BATCH);
     int[] samples = IntStream.range(0, STEPS * BATCH).toArray();
     Loss loss = Loss.SOFTMAX_CROSS_ENTROPY;
 
     LocalTrainer trainer = new LocalTrainer(architecture, loss, BATCH);
-    LocalUpdate small = trainer.train(data, samples, STEPS, model, mask, RATE, null);
+    LocalUpdate small = trainer.train(data, samples, STEPS, model, RATE, null);
     assertThat(trainer.choices()).extracting(Network.LayerChoice::density).containsOnly(1.0);
     float[] all = new float[layout.size()];
-    LocalUpdate whole = trainer.train(data, samples, STEPS, model, mask, RATE, all);
+    LocalUpdate whole = trainer.train(data, samples, STEPS, model, RATE, all);
     assertThat(small.meanLoss()).isCloseTo(whole.meanLoss(), within(1e-5));
     assertSame(small.activeDelta(), whole.activeDelta(), mask, units, active);
     Evaluator evaluator = new Evaluator(architecture, loss);
-    Evaluation ofSmall = evaluator.evaluate(model, mask, data);
-    mask.zeroPruned(model);
-    Evaluation ofWhole = evaluator.evaluate(model, Mask.full(layout), data);
+    Evaluation ofSmall = evaluator.evaluate(model, data);
+
+    Evaluation ofWhole = evaluator.evaluate(model.under(Mask.full(layout)), data);
     assertThat(ofSmall.meanLoss()).isCloseTo(ofWhole.meanLoss(), within(1e-5));
     assertThat(ofSmall.metrics()).isEqualTo(ofWhole.metrics());
   }
@@ -84,10 +85,8 @@ class FittingNetworkTest {
     for (float value : whole) {
       largest = Math.max(largest, Math.abs(value));
     }
-    float[] actual = new float[mask.layout().size()];
-    float[] expected = new float[actual.length];
-    mask.scatterAdd(small, actual);
-    mask.scatterAdd(whole, expected);
+    float[] actual = new Weights(mask, small).dense();
+    float[] expected = new Weights(mask, whole).dense();
     for (ParameterTensor tensor : mask.layout().tensors()) {
       int[] rows = units.rows(tensor.layer());
       for (int i = 0; i < tensor.size(); i++) {

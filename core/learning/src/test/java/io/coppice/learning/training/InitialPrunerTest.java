@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
@@ -31,7 +32,7 @@ class InitialPrunerTest {
 
   private final Architecture lenet =
       new Architecture("lenet5", 1, Stripes.SIDE, Stripes.SIDE, Stripes.CLASSES);
-  private final float[] initial = InitialParameters.of(lenet, 4);
+  private final Weights initial = Weights.full(lenet.layout(), InitialParameters.of(lenet, 4));
   private final Dataset data = Stripes.images(100, 1);
 
   private record Report(int round, double accuracy, int decisions, double density) {}
@@ -57,7 +58,7 @@ class InitialPrunerTest {
   @Test
   void modelGetsSparserAndStillFits() throws Exception {
     List<Report> reports = new ArrayList<>();
-    InitialPruner.Result result = prune(CONFIG, reports);
+    Weights result = prune(CONFIG, reports);
     assertThat(reports.stream().map(Report::density))
         .isSortedAccordingTo((a, b) -> Double.compare(b, a));
     assertThat(result.mask().density()).isLessThan(0.9);
@@ -65,20 +66,12 @@ class InitialPrunerTest {
   }
 
   @Test
-  void prunedWeightsStayPrunedAndKeepTheirValues() throws Exception {
+  void prunedWeightsStayPruned() throws Exception {
     InitialPruner.Config once = withMaxRounds(firstDecision());
-    InitialPruner.Result early = prune(once, new ArrayList<>());
-    InitialPruner.Result late = prune(CONFIG, new ArrayList<>());
+    Weights early = prune(once, new ArrayList<>());
+    Weights late = prune(CONFIG, new ArrayList<>());
     assertThat(late.mask().grownSince(early.mask())).containsOnly(0);
-    float[] earlyFactors = early.mask().factors();
-    int stale = 0;
-    for (int i = 0; i < earlyFactors.length; i++) {
-      if (earlyFactors[i] == 0) {
-        assertThat(late.parameters()[i]).isEqualTo(early.parameters()[i]).isNotZero();
-        stale++;
-      }
-    }
-    assertThat(stale).isGreaterThan(500);
+    assertThat(early.mask().kept()).isLessThan(lenet.layout().prunableSize() - 500);
   }
 
   @Test
@@ -86,13 +79,13 @@ class InitialPrunerTest {
     // Every round ends with a decision from the squared gradients of its ten steps.
     InitialPruner.Config twoRounds =
         new InitialPruner.Config(48, 2, 1, 1, 0, 0.1, 5, 0.3, 4, 0.1, 0);
-    InitialPruner.Result result = prune(twoRounds, new ArrayList<>());
+    Weights result = prune(twoRounds, new ArrayList<>());
 
     int[] order = Arrays.copyOf(new SplitMix64(SEED).permutation(data.size()), 48);
     Mask mask = Mask.full(lenet.layout());
-    float[] parameters = initial.clone();
+    float[] parameters = initial.dense();
     for (int round = 0; round < 2; round++) {
-      float[] factors = mask.factors();
+      float[] factors = ReferenceTrainer.factors(mask);
       float[] importance = new float[parameters.length];
       for (int step = round * 10; step < round * 10 + 10; step++) {
         int from = step * 4 % order.length;
@@ -113,16 +106,16 @@ class InitialPrunerTest {
         }
       }
       mask =
-          PruneFlDecision.decide(mask, parameters, importance, COST, 0.3, OptionalDouble.empty())
+          PruneFlDecision.decide(
+                  Weights.ofDense(mask, parameters), importance, COST, 0.3, OptionalDouble.empty())
               .mask();
     }
     assertThat(differences(result.mask(), mask))
         .as("weights that depend on rounding")
         .isLessThan(5);
     assertThat(result.mask().kept()).isLessThan(lenet.layout().prunableSize());
-    for (int i = 0; i < parameters.length; i++) {
-      assertThat(result.parameters()[i]).isCloseTo(parameters[i], within(1e-5f));
-    }
+    assertThat(result.values())
+        .containsExactly(Weights.ofDense(result.mask(), parameters).values(), within(1e-5f));
   }
 
   @Test
@@ -138,7 +131,7 @@ class InitialPrunerTest {
   @Test
   void prunesNothingBelowTheAccuracy() throws Exception {
     InitialPruner.Config hard = new InitialPruner.Config(40, 3, 1, 1, 1, 0.1, 5, 0.3, 20, 1e-6, 0);
-    InitialPruner.Result result = prune(hard, new ArrayList<>());
+    Weights result = prune(hard, new ArrayList<>());
     assertThat(result.mask()).isEqualTo(Mask.full(lenet.layout()));
   }
 
@@ -151,7 +144,7 @@ class InitialPrunerTest {
             IntStream.range(0, 40).map(i -> i % 4 / 3).toArray());
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, CONFIG);
 
-    InitialPruner.Result result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _, _) -> {});
+    Weights result = pruner.prune(blank, initial, COST, SEED, (_, _, _, _, _) -> {});
 
     assertThat(result.mask().density()).isEqualTo(1);
   }
@@ -198,7 +191,7 @@ class InitialPrunerTest {
         .hasMessageContaining("diverged in local round");
   }
 
-  private InitialPruner.Result prune(InitialPruner.Config config, List<Report> reports) {
+  private Weights prune(InitialPruner.Config config, List<Report> reports) {
     InitialPruner pruner = new InitialPruner(lenet, Loss.SOFTMAX_CROSS_ENTROPY, config);
     return pruner.prune(
         data,

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
@@ -25,7 +26,7 @@ class PredictorTest {
   private final Dataset data = Stripes.images(IMAGES, 3);
 
   private Predictor predictor(Loss loss, int batch) {
-    return new Predictor(lenet, loss, model, third, batch);
+    return new Predictor(lenet, loss, Weights.ofDense(third, model), batch);
   }
 
   @Test
@@ -53,8 +54,8 @@ class PredictorTest {
 
   @Test
   void firstOfEqualLogitsWins() {
-    float[] nothing = new float[model.length];
-    Predictor predictor = new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, third, 1);
+    Weights nothing = Weights.zeros(third);
+    Predictor predictor = new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, nothing, 1);
     predictor.read(data, 0, 1);
     predictor.compute();
     assertThat(predictor.predicted(0)).isZero();
@@ -72,8 +73,8 @@ class PredictorTest {
     predictor.read(data, 0, 2);
     predictor.compute();
     assertThatThrownBy(() -> predictor.predicted(2)).isInstanceOf(IndexOutOfBoundsException.class);
-    assertThatThrownBy(
-            () -> new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, new float[7], third, 1))
-        .hasMessageEndingWith("parameters, not 7.");
+    Weights foreign = Weights.zeros(third).packed();
+    assertThatThrownBy(() -> new Predictor(lenet, Loss.SOFTMAX_CROSS_ENTROPY, foreign, 1))
+        .hasMessage("The weights belong to another network.");
   }
 }

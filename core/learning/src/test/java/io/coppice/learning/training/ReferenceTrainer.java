@@ -1,5 +1,8 @@
 package io.coppice.learning.training;
 
+import io.coppice.common.Numbers;
+import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
@@ -13,6 +16,11 @@ final class ReferenceTrainer {
   record Outcome(double[] parameters, double[] gradientSum) {}
 
   private ReferenceTrainer() {}
+
+  /** 1 for every active parameter and 0 for every pruned one, in layout order. */
+  static float[] factors(Mask mask) {
+    return new Weights(mask, Numbers.floats(mask.activeParameters(), _ -> 1)).dense();
+  }
 
   static Outcome train(
       Architecture architecture,

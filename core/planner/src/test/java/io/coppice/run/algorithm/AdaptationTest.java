@@ -3,6 +3,7 @@ package io.coppice.run.algorithm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.BatchSequence;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -14,6 +15,7 @@ import io.coppice.planner.Overrides;
 import io.coppice.planner.Plans;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.Values;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
@@ -102,7 +104,7 @@ class AdaptationTest {
             .set("model.classes=" + classes);
     Stream.of(SETTINGS.split(",")).forEach(draft::set);
     TrainingPlan run = TrainingPlan.of(draft.complete().build(), 0);
-    return train(run, run.initialParameters(), world);
+    return train(run, Weights.full(run.layout(), run.initialParameters()), world);
   }
 
   private Trained next(Trained earlier, String policy, UnaryOperator<Dataset> world) {
@@ -113,12 +115,12 @@ class AdaptationTest {
     TrainingRun run =
         Plans.define(
             draft, Plans.after(earlier.run, earlier.model.mask(), DataSpec.numbered(10).classes()));
-    float[] parameters = ContinuedModel.parameters(earlier.run, earlier.model, run);
-    run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> parameters));
-    return train(TrainingPlan.of(run, 0), parameters, world);
+    Weights initial = ContinuedModel.weights(earlier.run, earlier.model, run);
+    run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> initial));
+    return train(TrainingPlan.of(run, 0), initial, world);
   }
 
-  private Trained train(TrainingPlan run, float[] parameters, UnaryOperator<Dataset> world) {
+  private Trained train(TrainingPlan run, Weights initial, UnaryOperator<Dataset> world) {
     Dataset data = shrunk(world.apply(mnist.train()), run);
     long seed = run.definition().getSeed();
     int steps = run.definition().getTraining().getLocalSteps();
@@ -127,7 +129,8 @@ class AdaptationTest {
     MaskPolicy policy = MaskPolicy.named(run.definition().getPruning().getPolicy());
     Decider decider = policy.begin(run);
     Optimiser optimiser = new Optimiser(run);
-    Mask mask = policy.initialMask(run, parameters);
+    Weights model = initial.under(policy.initialMask(run, initial));
+    optimiser.restore(model.values(), model.mask());
     LocalTrainer trainer =
         new LocalTrainer(
             run.architecture(),
@@ -136,7 +139,7 @@ class AdaptationTest {
             run.definition().getTraining().getMaxGradientNorm());
     Evaluator evaluator = new Evaluator(run.architecture(), run.loss());
     for (int round = 0; round <= run.lastRound(); round++) {
-      float[] mean = new float[mask.activeParameters()];
+      float[] mean = new float[model.values().length];
       for (int agent = 0; agent < AGENTS; agent++) {
         int[] samples =
             new BatchSequence(parts[agent].length, seed, "agent-" + agent)
@@ -144,37 +147,28 @@ class AdaptationTest {
         float[] delta =
             trainer
                 .train(
-                    data.subset(parts[agent]),
-                    samples,
-                    steps,
-                    parameters,
-                    mask,
-                    run.learningRate(round),
-                    null)
+                    data.subset(parts[agent]), samples, steps, model, run.learningRate(round), null)
                 .activeDelta();
         IntStream.range(0, mean.length).forEach(i -> mean[i] += delta[i] / AGENTS);
       }
-      float[] before = parameters.clone();
-      float[] delta = new float[before.length];
-      optimiser.use(mask);
-      mask.scatterAdd(mean, delta);
-      optimiser.step(round, mean);
-      mask.scatterAdd(mean, parameters);
+      Weights before = model;
+      Weights delta = model.with(mean.clone());
+      model = optimiser.apply(round, new Values.Mean(mean), before);
       if (run.newMaskAfter(round)) {
-        mask =
+        Mask mask =
             decider
-                .decide(
-                    new RoundOutcome(run, run.cost(), round, mask, before, delta, parameters, null))
+                .decide(new RoundOutcome(run, run.cost(), round, before, delta, model, null))
                 .mask();
+        optimiser.use(mask);
+        model = model.under(mask);
       }
     }
-    double accuracy =
-        evaluator.evaluate(parameters, mask, shrunk(world.apply(mnist.test()), run)).accuracy();
+    double accuracy = evaluator.evaluate(model, shrunk(world.apply(mnist.test()), run)).accuracy();
     return new Trained(
         run,
-        new RunModel(0, null, mask, parameters),
+        new RunModel(0, null, model),
         accuracy,
-        UnitPruning.cost(run.architecture(), mask));
+        UnitPruning.cost(run.architecture(), model.mask()));
   }
 
   /** As large as the run takes them. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.LocalTrainer;
@@ -31,6 +32,7 @@ class OptimiserTest {
 
   private static TrainingPlan run(ServerOptimiser rule) {
     TrainingRun definition = TestRecords.definition().build();
+    definition.getPruning().setPolicy("none");
     definition.getTraining().setServerOptimiser(rule);
     definition.getTraining().setServerLearningRate(RATE);
     definition.getTraining().setServerMomentum(0.8);
@@ -39,7 +41,7 @@ class OptimiserTest {
 
   private static Optimiser started(TrainingPlan run, Mask mask) {
     Optimiser optimiser = new Optimiser(run);
-    optimiser.restore(run.initialParameters(), mask);
+    optimiser.restore(new float[mask.activeParameters()], mask);
     return optimiser;
   }
 
@@ -82,7 +84,8 @@ class OptimiserTest {
     Optimiser sparse = started(run, even);
     for (int round = 0; round < 3; round++) {
       float[] mean = mean(full, round);
-      assertThat(step(sparse, even.gather(mean))).isEqualTo(even.gather(step(dense, mean)));
+      assertThat(step(sparse, Weights.ofDense(even, mean).values()))
+          .isEqualTo(Weights.ofDense(even, step(dense, mean)).values());
     }
   }
 
@@ -95,17 +98,20 @@ class OptimiserTest {
     List<Mask> masks = List.of(full, full, even, full, full);
     Optimiser throughout = started(run, full);
     Optimiser restarted = started(run, full);
-    float[] model = run.initialParameters();
+    Weights model = Weights.full(run.layout(), run.initialParameters());
     for (int round = 0; round < masks.size(); round++) {
       Mask mask = masks.get(round);
       throughout.use(mask);
       restarted.use(mask);
       float[] step = step(throughout, mean(mask, round));
       assertThat(step(restarted, mean(mask, round))).isEqualTo(step);
-      mask.scatterAdd(step, model);
+      model = model.under(mask);
+      new LocalUpdate(step, 0, 1).addTo(model);
 
-      float[] checkpoint = throughout.checkpoint(model, mask);
-      assertThat(checkpoint).hasSize(run.checkpointValues(round + 1)).startsWith(model);
+      float[] checkpoint = throughout.checkpoint(model);
+      assertThat(checkpoint)
+          .hasSize(run.checkpointValues(round + 1, mask.activeParameters()))
+          .startsWith(model.values());
       restarted = new Optimiser(run);
       restarted.restore(checkpoint, mask);
     }
@@ -135,16 +141,16 @@ class OptimiserTest {
     TrainingPlan run = run(rule);
     Mask full = Mask.full(run.layout());
     Optimiser optimiser = started(run, full);
-    float[] model = new float[run.layout().size()];
+    Weights model = Weights.zeros(full);
     step(optimiser, mean(full, 0));
-    float[] before = optimiser.checkpoint(model, full);
+    float[] before = optimiser.checkpoint(model);
 
     float[] mean = mean(full, 1);
     int end = run.shards().length(mean.length, 0);
     Arrays.fill(mean, 0, end, 0);
     float[] step = step(optimiser, mean);
-    float[] after = optimiser.checkpoint(model, full);
-    int moments = model.length;
+    float[] after = optimiser.checkpoint(model);
+    int moments = model.values().length;
     assertThat(Arrays.copyOf(step, end)).containsOnly(0);
     assertThat(step[end]).isNotZero();
     assertThat(Arrays.copyOfRange(after, moments, moments + end))
@@ -183,20 +189,20 @@ class OptimiserTest {
             "training.server-optimiser=" + rule);
     Mask full = Mask.full(run.layout());
     Optimiser optimiser = started(run, full);
-    float[] model = new float[run.layout().size()];
+    Weights model = Weights.zeros(full);
     double[] losses = new double[20];
     int[] all = IntStream.range(0, 5 * 30).map(i -> i % 30).toArray();
     LocalTrainer trainer = new LocalTrainer(run.architecture(), run.loss(), 30);
     for (int round = 0; round < losses.length; round++) {
-      float[] mean = new float[model.length];
+      float[] mean = new float[model.values().length];
       for (int partner = 0; partner < 3; partner++) {
-        LocalUpdate update = trainer.train(samples(partner), all, 5, model, full, 0.5, null);
+        LocalUpdate update = trainer.train(samples(partner), all, 5, model, 0.5, null);
         for (int i = 0; i < mean.length; i++) {
           mean[i] += update.activeDelta()[i] / 3;
         }
         losses[round] += update.meanLoss() / 3;
       }
-      full.scatterAdd(step(optimiser, mean), model);
+      new LocalUpdate(step(optimiser, mean), 0, 1).addTo(model);
     }
     String[] figures = expected.split(" ");
     for (int i = 0; i < figures.length; i++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.learning.training.Evaluation;
@@ -403,7 +404,8 @@ class RunViewTest {
               classes,
               layout ->
                   Growth.withClasses(
-                      earlier.run().initialParameters(), earlier.run().layout(), layout)));
+                      Weights.full(earlier.run().layout(), earlier.run().initialParameters()),
+                      layout)));
     }
     return play(TrainingPlan.of(definition.build(), 42), earlier, evaluations);
   }
@@ -701,8 +703,7 @@ class RunViewTest {
             run.architecture(),
             run.loss(),
             run.dataSpec(),
-            TestRecords.firstUnits(run, 10),
-            run.initialParameters(),
+            Weights.ofDense(TestRecords.firstUnits(run, 10), run.initialParameters()),
             "",
             List.of());
     int all = 16 * 300 + 300 * 100 + 100 * 2;

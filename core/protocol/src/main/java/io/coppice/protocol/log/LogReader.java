@@ -115,7 +115,9 @@ public final class LogReader implements AutoCloseable {
     follow(source.offsets(source.places(topics), timestamp));
   }
 
-  /** Follows every partition of a topic from a time, but may skip what compaction would delete. */
+  /**
+   * Follows every partition of the checkpoints from a time, but may skip all except its last one.
+   */
   public void followNewest(Topic topic, long timestamp) {
     follow(source.newest(source.places(List.of(topic)), timestamp));
   }

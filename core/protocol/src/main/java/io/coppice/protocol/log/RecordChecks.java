@@ -98,7 +98,7 @@ public record RecordChecks(RunDefinition run, int shardPartitions) {
   void checkpoint(Entry entry, CheckpointShard shard) throws UnfitRecordException {
     isAt(entry, shard.getRunId(), LogKeys.checkpoint(shard.getRunId(), shard.getShard()));
     isInPartition(entry, shard.getShard());
-    throwIf(ModelRules.checkpoint(run, shard, shardPartitions));
+    throwIf(ModelRules.checkpoint(run, entry.topic(), shard, shardPartitions));
   }
 
   void ledger(Entry entry, LedgerEntry event) throws UnfitRecordException {

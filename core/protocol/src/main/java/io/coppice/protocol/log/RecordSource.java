@@ -58,7 +58,7 @@ public interface RecordSource extends AutoCloseable {
    */
   Map<Place, Long> offsets(Collection<Place> places, long since);
 
-  /** Like {@link #offsets}, but may skip records that a later one with the same key replaces. */
+  /** Like {@link #offsets}, but may skip all checkpoints of a partition except the last. */
   default Map<Place, Long> newest(Collection<Place> places, long since) {
     return offsets(places, since);
   }

@@ -15,8 +15,8 @@ public final class StartModel {
   /**
    * Digests a mask together with the parameters.
    *
-   * @param parameters all parameters in layout order; pruned ones have their last value. If an
-   *     agent begins with a checkpoint, all of the checkpoint's values
+   * @param parameters the active parameters in layout order. If an agent begins with a checkpoint,
+   *     all of the checkpoint's values
    */
   public static ByteBuffer digest(MaskPublished mask, float[] parameters) {
     return ContentDigest.ofValues("StartModel", mask.getDigest(), parameters);

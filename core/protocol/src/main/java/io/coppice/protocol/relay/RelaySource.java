@@ -8,6 +8,7 @@ import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,10 @@ import org.apache.kafka.common.errors.InterruptException;
  * Wire#MAX_WAIT_SECONDS} s, or one for each batch of records.
  */
 final class RelaySource implements RecordSource {
+
+  /** Sorts the keys of one run's checkpoints by the number at their end. */
+  private static final Comparator<String> BY_SHARD =
+      Comparator.comparingInt(String::length).thenComparing(Comparator.naturalOrder());
 
   /**
    * The longest time that an idle reader pauses its polls while {@link RelayTransport#awaitNews}
@@ -71,12 +76,14 @@ final class RelaySource implements RecordSource {
   public Map<Place, Long> newest(Collection<Place> places, long since) {
     Map<Place, Long> starts = offsets(places, since);
     Map<Place, Long> ends = offsets(places, END);
+    // A checkpoint starts with its lowest shard. The oldest key would be no good start, because the
+    // high shards of a larger checkpoint are never replaced.
     Map<Place, Map<String, Long>> byKey = new HashMap<>();
     Map<Place, Long> next = new HashMap<>(starts);
     while (places.stream().anyMatch(place -> next.get(place) < ends.get(place))) {
       Fetched index = index(next, 1, "").fetched();
       for (LogReader.Entry entry : index.entries()) {
-        if (entry.offset() < ends.get(Place.of(entry))) {
+        if (entry.key() != null && entry.offset() < ends.get(Place.of(entry))) {
           byKey
               .computeIfAbsent(Place.of(entry), _ -> new HashMap<>())
               .put(entry.key(), entry.offset());
@@ -84,7 +91,9 @@ final class RelaySource implements RecordSource {
       }
       next.putAll(index.next());
     }
-    byKey.forEach((place, offsets) -> ends.put(place, Collections.min(offsets.values())));
+    byKey.forEach(
+        (place, offsets) ->
+            ends.put(place, offsets.get(Collections.min(offsets.keySet(), BY_SHARD))));
     return ends;
   }
 

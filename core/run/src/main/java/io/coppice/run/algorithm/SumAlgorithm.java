@@ -241,15 +241,15 @@ public abstract class SumAlgorithm implements Algorithm {
 
   @Override
   public final ServerStep server(TrainingPlan run) {
-    return (round, total, _, before) -> {
-      float[] after = before.clone();
+    return (round, total, before) -> {
+      float[] after = before.values().clone();
       int next = run.layout().tensors().get(round).offset();
       for (long value : total.longs()) {
         for (int part = 0; part < PARTS; part++) {
           after[next++] = (float) ((value >>> (part * PART_BITS)) & ((1 << PART_BITS) - 1));
         }
       }
-      return after;
+      return before.with(after);
     };
   }
 
@@ -265,7 +265,7 @@ public abstract class SumAlgorithm implements Algorithm {
       long[] total = new long[length(run, round)];
       for (int i = 0; i < total.length; i++) {
         for (int part = 0; part < PARTS; part++) {
-          total[i] |= (long) state.parameters()[next++] << (part * PART_BITS);
+          total[i] |= (long) state.weights().values()[next++] << (part * PART_BITS);
         }
       }
       if (!isWithin(total, FixedPoint.EXACT.limit())) {

@@ -1,6 +1,7 @@
 package io.coppice.run.model;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.RoundOutcome;
 import io.coppice.schemas.MeasuredCost;
@@ -8,18 +9,16 @@ import io.coppice.schemas.RoundClosed;
 import java.nio.ByteBuffer;
 
 /**
- * A round whose aggregate a {@link ModelFold} has just applied to the model. Vectors have one value
- * per parameter, in layout order. Do not change them.
+ * A round whose aggregate a {@link ModelFold} has just applied to the model. Do not change its
+ * vectors.
  *
  * @param closed the ledger entry that closed the round
  * @param mask the mask that the round trained with
- * @param before the model before the round; pruned parameters have their last value, or 0 after a
- *     sparse start
+ * @param before the model before the round
  * @param after the model after the round, before the next mask is applied
- * @param delta the mean of the updates, with 0 for pruned parameters; null without {@link
- *     FoldDetail#DECISIONS} or a mask decision. With the plain server optimiser, it is multiplied
- *     by the server's learning rate. A dropped round has no mean, so this holds the active
- *     parameters themselves
+ * @param delta the mean of the updates; null without {@link FoldDetail#DECISIONS} or a mask
+ *     decision. With the plain server optimiser, it is multiplied by the server's learning rate. A
+ *     dropped round has no mean, so this holds the active parameters themselves
  * @param upload sum of what agents uploaded for the next mask decision; null if there is none
  * @param cost the speeds that the contributors have measured, for the next mask decision; null if
  *     there are none, or without {@link FoldDetail#DECISIONS}
@@ -32,9 +31,9 @@ import java.nio.ByteBuffer;
 public record FoldedRound(
     RoundClosed closed,
     Mask mask,
-    float[] before,
-    float[] after,
-    float[] delta,
+    Weights before,
+    Weights after,
+    Weights delta,
     float[] upload,
     MeasuredCost cost,
     ByteBuffer deltas,
@@ -49,7 +48,7 @@ public record FoldedRound(
    * Whether the round left the model unchanged, because the norm of its aggregate was implausibly
    * large.
    */
-  @SuppressWarnings("ReferenceEquality") // every step makes a new array
+  @SuppressWarnings("ReferenceEquality") // every step makes a new model
   public boolean isSkipped() {
     return after == before;
   }
@@ -61,6 +60,6 @@ public record FoldedRound(
 
   /** This round as the input of a mask decision. */
   public RoundOutcome outcome(TrainingPlan run) {
-    return new RoundOutcome(run, run.cost(cost), round(), mask, before, delta, after, upload);
+    return new RoundOutcome(run, run.cost(cost), round(), before, delta, after, upload);
   }
 }

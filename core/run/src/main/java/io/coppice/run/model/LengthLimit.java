@@ -44,7 +44,7 @@ final class LengthLimit {
    * Takes the aggregate of the next training round, and returns whether the model must stay as it
    * is.
    *
-   * @param model the norms of all parameters before the round
+   * @param model the norms of the model before the round
    */
   boolean skips(int round, Norms aggregate, Norms model) {
     if (!run.skipsLongSums()) {

@@ -126,7 +126,7 @@ public record MeanCheck(
     if (!judges(run) || update.round() >= run.trainingRounds()) {
       return this;
     }
-    Norms norms = Norms.ofUpdate(update.values().floats(), mask);
+    Norms norms = Norms.of(update.values().floats(), mask);
     return withUpdate(update.round(), update.maskVersion(), norms, update.trainLoss(), epoch);
   }
 

@@ -5,6 +5,6 @@ package io.coppice.run.model;
  *
  * @param mean before the server's optimiser has turned it into a step; zero if the round was
  *     skipped
- * @param model of all parameters before the round
+ * @param model of the active parameters before the round
  */
 public record RoundNorms(int round, Norms mean, Norms model) {}

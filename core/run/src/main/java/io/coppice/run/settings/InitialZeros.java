@@ -1,9 +1,10 @@
 package io.coppice.run.settings;
 
 import io.coppice.common.model.Mask;
-import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.pruning.Growth;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 
@@ -19,27 +20,19 @@ final class InitialZeros {
   private InitialZeros() {}
 
   /**
-   * Returns the parameters as they are if most layers are pruned. Otherwise it returns a copy whose
-   * zero weights are {@link Growth#ACTIVE_ZERO}.
+   * Returns the model as it is if most layers are pruned. Otherwise it returns an unpruned copy, in
+   * which the missing weights are {@link Growth#ACTIVE_ZERO}.
    *
-   * @param parameters all parameters in layout order
+   * @param nonZero a model whose zeros were taken as pruned
    */
-  static float[] read(ParameterLayout layout, float[] parameters) {
-    Mask nonZero = Mask.ofNonZero(layout, parameters);
-    if (nonZero.density() == 1 || areMostLayersPruned(nonZero)) {
-      return parameters;
+  static Weights read(Weights nonZero) {
+    if (nonZero.mask().density() == 1 || areMostLayersPruned(nonZero.mask())) {
+      return nonZero;
     }
-    float[] marked = parameters.clone();
-    for (int layer = 0; layer < layout.prunable().size(); layer++) {
-      ParameterTensor weight = layout.prunable().get(layer);
-      // A layer of only zeros, such as a new head, counts as unpruned already.
-      if (nonZero.kept(layer) < weight.size()) {
-        for (int i = weight.offset(); i < weight.end(); i++) {
-          marked[i] = marked[i] == 0 ? Growth.ACTIVE_ZERO : marked[i];
-        }
-      }
-    }
-    return marked;
+    float[] marked = new float[nonZero.layout().size()];
+    Arrays.fill(marked, Growth.ACTIVE_ZERO);
+    nonZero.copyTo(marked);
+    return Weights.full(nonZero.layout(), marked);
   }
 
   private static boolean areMostLayersPruned(Mask nonZero) {
@@ -47,14 +40,14 @@ final class InitialZeros {
     int pruned = 0;
     for (int layer = 0; layer < layers.size(); layer++) {
       ParameterTensor weight = layers.get(layer);
-      BitSet bits = nonZero.bits(layer);
+      Mask.Span active = nonZero.span(layer);
       // Whole inputs of the first layer, and whole outputs of the last one, may just be new.
       int outputs = weight.shape().get(0);
       int inputs = weight.shape().get(1);
       int kernel = weight.size() / outputs / inputs;
-      long usedInputs = layer == 0 ? used(bits, kernel, inputs) : inputs;
+      long usedInputs = layer == 0 ? used(active, kernel, inputs) : inputs;
       long usedOutputs =
-          layer == layers.size() - 1 ? used(bits, kernel * inputs, outputs) : outputs;
+          layer == layers.size() - 1 ? used(active, kernel * inputs, outputs) : outputs;
       if (nonZero.kept(layer) <= (1 - MIN_PRUNED_SHARE) * usedOutputs * usedInputs * kernel) {
         pruned++;
       }
@@ -63,9 +56,9 @@ final class InitialZeros {
   }
 
   /** Counts the positions along one axis of a row-major tensor that have any weight left. */
-  private static int used(BitSet bits, int stride, int length) {
+  private static int used(Mask.Span active, int stride, int length) {
     BitSet positions = new BitSet(length);
-    bits.stream().forEach(i -> positions.set(i / stride % length));
+    active.stream().forEach(i -> positions.set(i / stride % length));
     return positions.cardinality();
   }
 }

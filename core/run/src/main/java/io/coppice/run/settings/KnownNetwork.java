@@ -81,8 +81,7 @@ public final class KnownNetwork {
   }
 
   private static Optional<String> digest(TrainingRun run, OnnxNetwork network) {
-    List<TensorDefinition> tensors =
-        ImportedNetwork.toLog(network, network.parameters()).getTensors();
+    List<TensorDefinition> tensors = ImportedNetwork.toLog(network, network.weights()).getTensors();
     List<ByteBuffer> digests =
         run.getModel().getTensors().stream()
             .limit(tensors.size() - HEAD_TENSORS)

@@ -806,7 +806,7 @@ public final class RunView implements AutoCloseable {
   }
 
   private RoundProgress warmStart(WarmStartEffort effort, MaskSize mask) {
-    long bytes = (long) RoundTraffic.modelBytes(run, mask.density());
+    long bytes = (long) RoundTraffic.initialBytes(run, mask.density());
     double transfer =
         cost.communicationSecondsPerWeight() * IntStream.of(mask.keptPerLayer()).sum();
     return new RoundProgress(

@@ -38,8 +38,7 @@ public final class TrainedModels {
         run.architecture(),
         run.loss(),
         data,
-        model.mask(),
-        model.parameters(),
+        model.weights(),
         guarantee,
         run.logitOffsets());
   }

@@ -3,7 +3,7 @@ package io.coppice.run.algorithm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.learning.training.LocalTrainer;
 import io.coppice.run.AgentData;
@@ -78,12 +78,11 @@ class SumAlgorithmTest {
   private TrainingPlan run = TestRecords.withLayout(definition, algorithm.layout(definition));
 
   private RunModel after(long[]... totals) {
-    Mask mask = Mask.full(run.layout());
-    float[] state = algorithm.initialState(run);
+    Weights state = Weights.full(run.layout(), algorithm.initialState(run));
     for (int round = 0; round < totals.length; round++) {
-      state = algorithm.server(run).apply(round, new Values.Sum(totals[round]), mask, state);
+      state = algorithm.server(run).apply(round, new Values.Sum(totals[round]), state);
     }
-    return new RunModel(totals.length - 1, new MaskPublished(), mask, state);
+    return new RunModel(totals.length - 1, new MaskPublished(), state);
   }
 
   private long[] update(RunModel model) throws InterruptedException {

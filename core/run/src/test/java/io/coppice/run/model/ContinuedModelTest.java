@@ -3,7 +3,6 @@ package io.coppice.run.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.common.model.Mask;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
@@ -43,8 +42,7 @@ class ContinuedModelTest {
             DataSpec.ofColumns(Optional.of("dose"), columns, List.of())
                 .predicting(new Target(5, 2, "mg"))));
     TrainingPlan earlier = TrainingPlan.of(first, 0);
-    RunModel model =
-        new RunModel(0, null, Mask.full(earlier.layout()), earlier.initialParameters());
+    RunModel model = new RunModel(0, null, InitialModel.ofSeed(earlier));
     List<Consumer<TrainingRun>> changes =
         List.of(
             run -> run.setLoss(Loss.BCE_WITH_LOGITS),
@@ -61,13 +59,13 @@ class ContinuedModelTest {
             run -> run.getData().getColumns().getFirst().getRamps().setKnots(List.of(0.0, 2.0)),
             run -> run.getData().getColumns().getLast().setValues(List.of("m", "f")));
 
-    assertThat(ContinuedModel.parameters(earlier, model, first)).isEqualTo(model.parameters());
+    assertThat(ContinuedModel.weights(earlier, model, first)).isEqualTo(model.weights());
     assertThat(changes)
         .allSatisfy(
             change -> {
               TrainingRun next = TrainingRun.newBuilder(first).build();
               change.accept(next);
-              assertThatThrownBy(() -> ContinuedModel.parameters(earlier, model, next), "%s", next)
+              assertThatThrownBy(() -> ContinuedModel.weights(earlier, model, next), "%s", next)
                   .hasMessageEndingWith("differs");
             });
   }

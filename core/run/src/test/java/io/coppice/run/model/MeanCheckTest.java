@@ -31,7 +31,7 @@ class MeanCheckTest {
 
   private static Norms norms(double learned, double statistics) {
     float[] values = {(float) (0.6 * learned), (float) statistics, (float) (0.8 * learned)};
-    return Norms.ofUpdate(values, Mask.full(LAYOUT));
+    return Norms.of(values, Mask.full(LAYOUT));
   }
 
   private static RoundNorms mean(int round, double learned, double statistics) {

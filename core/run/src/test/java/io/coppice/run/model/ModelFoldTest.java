@@ -1,9 +1,11 @@
 package io.coppice.run.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.IgnoredRecord.Reason;
 import io.coppice.protocol.log.LogPosition;
@@ -32,10 +34,11 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ModelFoldTest {
 
-  private final TrainingPlan run = TestRecords.run();
+  private final TrainingPlan run = withPolicy("prunefl");
   private final Mask full = Mask.full(run.layout());
   private final Mask even = TestRecords.half(run, 0);
   private final Mask odd = TestRecords.half(run, 1);
@@ -118,7 +121,7 @@ class ModelFoldTest {
     assertThat(folded).containsExactly(0, 1);
     assertThat(fold.nextRound()).isEqualTo(2);
     assertThat(fold.mask()).isEqualTo(even);
-    assertModel(fold.parameters(), 1 + 2, 1 + 2, 1 + 2);
+    assertModel(fold.checkpoint(), 1 + 2, 1 + 2, 1 + 2);
   }
 
   @Property(tries = 50)
@@ -140,21 +143,93 @@ class ModelFoldTest {
     assertThat(fold.nextRound()).isEqualTo(5);
     assertThat(fold.maskVersion()).isEqualTo(2);
     assertThat(fold.mask()).isEqualTo(odd);
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
+    assertModel(fold.weights().dense(), 1 + 2 + 4 + 8 + 16, 0, 1 + 2 + 8 + 16);
+    assertModel(fold.checkpoint(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
-  @Test
-  void afterASparseStartDroppedWeightsAreZeroAndReturnAsZero() {
-    TrainingRun sparse = TestRecords.definition().build();
-    sparse.getPruning().setStartDensity(1.0);
-    ModelFold fold = started(TrainingPlan.of(sparse, 0), false);
+  private static TrainingPlan withPolicy(String policy) {
+    TrainingRun.Builder definition = TestRecords.definition();
+    if (!policy.equals("prunefl")) {
+      int every = definition.getPruning().getReconfigureEvery();
+      definition
+          .getPruning()
+          .setDecisions(
+              new DecisionSchedule(
+                  every, every, definition.getRounds() - 1, DecisionUpload.NOTHING));
+    }
+    definition.getPruning().setPolicy(policy);
+    return TrainingPlan.of(definition.build(), 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"magnitude", "probe", "units", "surgeon"})
+  void otherPoliciesThanPruneFlDropPrunedWeightsAndRegrowThemFromZero(String policy) {
+    ModelFold fold = started(withPolicy(policy), false);
     MaskPublished odds = TestRecords.published(2, 3, odd);
     history().stream().filter(record -> !record.equals(odds)).forEach(r -> take(fold, r));
-    assertModel(fold.checkpointUnder(odds), 1 + 2 + 4, 0, 0);
+    assertThat(fold.checkpoint()).hasSize(even.activeParameters()).containsOnly(1 + 2 + 4);
+    assertModel(new Weights(odd, fold.checkpointUnder(odds)).dense(), 1 + 2 + 4, 0, 0);
 
     fold.onMask(odds);
 
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 0, 8 + 16);
+    assertModel(fold.weights().dense(), 1 + 2 + 4 + 8 + 16, 0, 8 + 16);
+  }
+
+  /** The mask is pruned before round 1, and full again in round 3. */
+  @ParameterizedTest
+  @CsvSource({
+    "prunefl, PLAIN",
+    "prunefl, MOMENTUM",
+    "prunefl, ADAM",
+    "probe, MOMENTUM",
+    "probe, ADAM"
+  })
+  void everyCheckpointLeadsToTheSameModel(String policy, ServerOptimiser optimiser) {
+    TrainingRun definition = withPolicy(policy).definition();
+    definition.setRounds(8);
+    definition.getTraining().setServerOptimiser(optimiser);
+    definition.getTraining().setServerMomentum(0.8);
+    definition.getTraining().setLongSums(LongSums.SKIP);
+    TrainingPlan plan = TrainingPlan.of(definition, 0);
+    List<Mask> masks = List.of(full, even, odd, full, even);
+    ModelFold throughout = started(plan, full, 0, plan.initialParameters(), _ -> {});
+    List<ModelFold> folds = new ArrayList<>(List.of(throughout));
+
+    for (int round = 0; round + 1 < masks.size(); round++) {
+      MaskPublished current = throughout.newestMask();
+      MaskPublished next = TestRecords.published(round + 1, round + 1, masks.get(round + 1));
+      for (ModelFold fold : folds) {
+        fold.onClosed(TestRecords.closed(plan, round, round, masks.get(round)));
+        delta(round, round, masks.get(round), 1e-3f * (round + 1)).forEach(fold::onAggregate);
+      }
+      folds.add(restored(plan, round + 1, current, throughout.checkpoint()));
+      folds.add(restored(plan, round + 1, next, throughout.checkpointUnder(next)));
+      folds.forEach(fold -> fold.onMask(next));
+    }
+
+    assertThat(throughout.nextRound()).isEqualTo(masks.size() - 1);
+    for (ModelFold fold : folds) {
+      assertThat(fold.weights()).isEqualTo(throughout.weights());
+      assertThat(fold.checkpoint()).isEqualTo(throughout.checkpoint());
+    }
+  }
+
+  private static ModelFold restored(
+      TrainingPlan run, int round, MaskPublished mask, float[] checkpoint) {
+    ModelFold fold = new ModelFold(run, FoldDetail.MODEL, _ -> {});
+    fold.onMask(mask);
+    fold.restore(round, mask.getVersion(), checkpoint);
+    return fold;
+  }
+
+  @Test
+  void refusesACheckpointWhoseLengthContradictsItsMask() {
+    MaskPublished mask = TestRecords.published(1, 2, even);
+    assertThatThrownBy(
+            () -> restored(withPolicy("magnitude"), 2, mask, new float[full.activeParameters()]))
+        .hasMessageContaining("its mask needs " + even.activeParameters());
+    assertThatThrownBy(() -> restored(run, 2, mask, new float[even.activeParameters()]))
+        .hasMessageContaining("its mask needs " + full.activeParameters());
   }
 
   /** The pruning service may write a checkpoint before it reads its newest mask back. */
@@ -172,7 +247,7 @@ class ModelFoldTest {
     fold.restore(3, 1, before.checkpoint());
     history().forEach(record -> take(fold, record));
     assertThat(folded).containsExactly(3, 4);
-    assertModel(fold.parameters(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
+    assertModel(fold.checkpoint(), 1 + 2 + 4 + 8 + 16, 1 + 2 + 4, 1 + 2 + 8 + 16);
   }
 
   @ParameterizedTest
@@ -213,7 +288,7 @@ class ModelFoldTest {
             .forEach(fold::onAggregate);
       }
       assertThat(restarted.checkpoint())
-          .hasSize(limited.checkpointValues(round + 1))
+          .hasSize(limited.checkpointValues(round + 1, values))
           .isEqualTo(throughout.checkpoint());
     }
     assertThat(verdicts).hasToString(expected);
@@ -236,7 +311,7 @@ class ModelFoldTest {
     ModelFold fold = started(slower, false);
     fold.onClosed(TestRecords.closed(slower, 0, 0, full));
     delta(0, 0, full, 8).forEach(shard -> give(fold, shard));
-    assertModel(fold.parameters(), 2, 2, 2);
+    assertModel(fold.checkpoint(), 2, 2, 2);
   }
 
   /**
@@ -309,7 +384,7 @@ class ModelFoldTest {
     assertThat(ignored).as("before the round is known").isEmpty();
     fold.onClosed(TestRecords.closed(run, 0, 0, full));
     assertThat(folded).containsExactly(0);
-    assertModel(fold.parameters(), 1, 1, 1);
+    assertModel(fold.checkpoint(), 1, 1, 1);
     assertThat(ignored.stream().filter(i -> i.reason() == Reason.MALFORMED))
         .hasSizeGreaterThan(blocks.size());
     assertThat(ignored.stream().filter(i -> i.reason() == Reason.DUPLICATE)).hasSize(blocks.size());
@@ -317,7 +392,7 @@ class ModelFoldTest {
     ignored.clear();
     give(fold, delta(0, 0, full, 8).getFirst());
     assertThat(ignored).extracting(IgnoredRecord::reason).containsExactly(Reason.DUPLICATE);
-    assertModel(fold.parameters(), 1, 1, 1);
+    assertModel(fold.checkpoint(), 1, 1, 1);
   }
 
   @Test
@@ -353,7 +428,7 @@ class ModelFoldTest {
     fold.restore(3, 2, checkpoint);
     records.forEach(record -> take(fold, record)); // read again
     assertThat(folded).containsExactly(3, 4);
-    assertModel(fold.parameters(), 100 + 8 + 16, 100, 100 + 8 + 16);
+    assertModel(fold.checkpoint(), 100 + 8 + 16, 100, 100 + 8 + 16);
   }
 
   @Test
@@ -383,9 +458,7 @@ class ModelFoldTest {
     List<FoldedRound> told = new ArrayList<>();
     ModelFold fold = fold(deciding(1, DecisionUpload.NOTHING), FoldDetail.DECISIONS, told::add);
     fold.onMask(TestRecords.published(0, 0, even));
-    float[] initial = new float[run.layout().size()];
-    Arrays.fill(initial, 10);
-    fold.restore(0, 0, initial.clone());
+    fold.start(Weights.full(run.layout(), filled(run.layout().size(), 10)));
     for (int round = 0; round < 2; round++) {
       fold.onClosed(TestRecords.closed(run, round, 0, even));
       delta(round, 0, even, round + 1).forEach(block -> give(fold, block));
@@ -393,12 +466,8 @@ class ModelFoldTest {
     assertThat(told).hasSize(2);
     assertThat(told.getFirst().delta()).isNull();
     FoldedRound decided = told.get(1);
-    float[] before = initial.clone();
-    even.scatterAdd(filled(even.activeParameters(), 1), before);
-    float[] delta = new float[initial.length];
-    even.scatterAdd(filled(even.activeParameters(), 2), delta);
-    assertThat(decided.before()).isEqualTo(before);
-    assertThat(decided.delta()).isEqualTo(delta);
+    assertThat(decided.before()).isEqualTo(new Weights(even, filled(even.activeParameters(), 11)));
+    assertThat(decided.delta()).isEqualTo(new Weights(even, filled(even.activeParameters(), 2)));
     assertThat(decided.mask()).isEqualTo(even);
     assertThat(decided.upload()).isNull();
   }
@@ -412,7 +481,7 @@ class ModelFoldTest {
     history().forEach(record -> take(fold, record));
     assertThat(told).hasSize(5);
     assertThat(told.get(2).mask()).isEqualTo(even);
-    assertThat(told.get(3).before()).isEqualTo(told.get(2).after());
+    assertThat(told.get(2).before()).isEqualTo(told.get(1).after().under(even));
     assertThat(told.get(4).before()).isEqualTo(told.get(3).after());
   }
 
@@ -426,7 +495,7 @@ class ModelFoldTest {
     assertThat(fold.nextRound()).isEqualTo(5);
     assertThat(start.nextRound()).isZero();
     assertThat(start.maskVersion()).isZero();
-    assertThat(start.parameters()).containsOnly(0);
+    assertThat(start.weights().values()).containsOnly(0);
   }
 
   private static float[] filled(int length, float value) {

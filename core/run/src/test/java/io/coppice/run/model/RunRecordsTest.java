@@ -142,7 +142,11 @@ class RunRecordsTest {
 
   private List<CheckpointShard> checkpoint(int round) {
     return Checkpoints.cut(
-        run, round, run.maskVersionIn(round), new float[run.layout().size()], List.of(0L));
+        run,
+        round,
+        TestRecords.published(run.maskVersionIn(round), round, full),
+        new float[run.layout().size()],
+        List.of(0L));
   }
 
   private List<AggregateShard> aggregate(ShardKind kind, int round) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.DecisionRounds;
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
@@ -177,7 +178,14 @@ class MaskPolicyTest {
   private static RoundOutcome unitsRound(TrainingPlan run, int round, Mask mask, float[] delta) {
     float[] parameters = run.initialParameters();
     RoundOutcome plain = PolicyRun.round(run, round, mask, parameters, null);
-    return new RoundOutcome(run, plain.cost(), round, mask, parameters, delta, parameters, null);
+    return new RoundOutcome(
+        run,
+        plain.cost(),
+        round,
+        plain.before(),
+        Weights.ofDense(mask, delta),
+        plain.after(),
+        null);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.coppice.run.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.example.RandomSparse;
 import io.coppice.run.view.RunCosts;
@@ -39,7 +40,7 @@ class PolicyDocsTest {
         PolicyRun.scheduled(PolicyRun.definition("random-sparse", 0.25), PolicyRun.layout(100, 20));
     RandomSparse policy = new RandomSparse();
     float[] parameters = new float[120];
-    Mask initial = policy.initialMask(run, parameters);
+    Mask initial = policy.initialMask(run, Weights.full(run.layout(), parameters));
     Mask next =
         policy.begin(run).decide(PolicyRun.round(run, 50, initial, parameters, null)).mask();
     assertThat(initial.keptPerLayer()).containsExactly(25, 5);

@@ -2,6 +2,7 @@ package io.coppice.run.policy;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
@@ -73,14 +74,14 @@ final class PolicyRun {
       TrainingPlan run, int round, Mask mask, float[] parameters, float[] upload) {
     double[] seconds = new double[run.layout().prunable().size()];
     java.util.Arrays.fill(seconds, 0.004);
+    Weights model = Weights.ofDense(mask, parameters);
     return new RoundOutcome(
         run,
         new CostModel("test", 1, 0.001, seconds),
         round,
-        mask,
-        parameters,
-        new float[parameters.length],
-        parameters,
+        model,
+        Weights.zeros(mask),
+        model,
         upload);
   }
 }

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.within;
 import io.coppice.common.Numbers;
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.pruning.SparseStart;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
-import java.util.Arrays;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -30,8 +30,9 @@ class ProbingTest {
     TrainingRun.Builder definition = PolicyRun.definition("probe", density).setRounds(rounds);
     definition.getPruning().setStartDensity(startDensity);
     run = PolicyRun.scheduled(definition, LAYOUT);
-    model = SparseStart.pruned(LAYOUT, noise(1), startDensity);
-    mask = policy.initialMask(run, model);
+    Weights initial = SparseStart.pruned(Weights.full(LAYOUT, noise(1)), startDensity);
+    model = initial.dense();
+    mask = policy.initialMask(run, initial);
   }
 
   private float[] noise(double deviation) {
@@ -40,15 +41,15 @@ class ProbingTest {
 
   /** Each decision gets a new decider, as after a restart. */
   private PruningDecision play(int round, float[] mean) {
-    float[] after = model.clone();
-    mask.scatterAdd(mask.gather(mean), after);
+    Weights before = Weights.ofDense(mask, model);
+    Weights delta = Weights.ofDense(mask, mean);
+    Weights after =
+        before.with(
+            Numbers.floats(mask.activeParameters(), i -> before.values()[i] + delta.values()[i]));
     PruningDecision decision =
-        policy
-            .begin(run)
-            .decide(
-                new RoundOutcome(run, null, round, mask, model, mask.appliedTo(mean), after, null));
+        policy.begin(run).decide(new RoundOutcome(run, null, round, before, delta, after, null));
     mask = decision.mask();
-    model = mask.appliedTo(after);
+    model = after.under(mask).dense();
     return decision;
   }
 
@@ -71,7 +72,11 @@ class ProbingTest {
   @Test
   void theProbesThatMoveMostStay() {
     start(8, 0.03, 0.09);
-    int[] probes = Arrays.stream(mask.activeIndexes()).filter(i -> model[i] == 0).toArray();
+    int[] probes =
+        mask.spans().stream()
+            .flatMapToInt(span -> span.stream().map(i -> span.tensor().offset() + i))
+            .filter(i -> model[i] == 0)
+            .toArray();
     float[] mean = noise(0.01);
     IntStream.range(0, probes.length).forEach(p -> mean[probes[p]] = p % 2 == 0 ? -0.1f : 1e-7f);
 

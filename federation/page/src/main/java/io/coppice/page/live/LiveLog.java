@@ -74,7 +74,7 @@ public final class LiveLog implements AutoCloseable {
     return runs.find(run);
   }
 
-  /** The bits of a mask: the concatenated bitmaps of all layers. */
+  /** A mask: for each layer a length in four bytes, and then its encoded bitmap from the log. */
   public Optional<byte[]> mask(String run, int version) {
     return runs.maskPosition(run, version).map(position -> masks.get(run, version, position));
   }

@@ -90,7 +90,7 @@ class LiveController {
     }
   }
 
-  /** The bits of a mask: the concatenated bitmaps of all layers. */
+  /** A mask: for each layer a length in four bytes, and then its encoded bitmap from the log. */
   @Get(value = "/runs/{run}/masks/{version}", produces = MediaType.APPLICATION_OCTET_STREAM)
   @ExecuteOn(TaskExecutors.BLOCKING)
   HttpResponse<byte[]> mask(String run, int version) {

@@ -4,7 +4,7 @@ import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
 import { axisChoice, chosenAxis, positions, scale } from './axis.js';
 import { choose, route } from './route.js';
-import { maskBits } from './masks.js';
+import { activeWeights } from './masks.js';
 import { result } from './result.js';
 import { ruler } from './ruler.js';
 import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, ticks, time } from './text.js';
@@ -111,8 +111,9 @@ function hero(live, status, run, moment, redraw) {
 }
 
 function stool(status, run, moment, redraw) {
+  const active = (mask) => activeWeights(status.run, run.about.layers, mask, redraw);
   if (run.about.parameters < SMALL_NETWORK) {
-    moment.masks.forEach((mask) => maskBits(status.run, mask, redraw)); // the cursor may move fast
+    moment.masks.forEach(active); // the cursor may move fast
   }
   return html`
     <figure>
@@ -121,8 +122,8 @@ function stool(status, run, moment, redraw) {
         aria-label=${`The model after ${roundName(moment.number)}: ${percent(moment.mask?.density)} of its prunable weights are active.`}
         .picture=${{
           layers: run.about.layers,
-          mask: maskBits(status.run, moment.mask, redraw),
-          before: maskBits(status.run, moment.before, redraw),
+          mask: active(moment.mask),
+          before: active(moment.before),
           agents: run.names,
           fates: moment.attendance?.fates,
           paces: paces(run, moment),

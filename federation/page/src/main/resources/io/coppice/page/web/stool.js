@@ -12,30 +12,22 @@ const MAX_LABELLED = 20; // with more agents, only those in trouble get a name
 const MAX_NAMED = 60;
 const PACE_PAUSE = 2_000; // milliseconds between pictures that differ in the agents' pace only
 
-const isActive = (mask, bit) => (mask[bit >> 3] >> (bit & 7)) & 1;
-
-const bitmapBytes = (layer) => Math.ceil(layer.weights / 8); // a layer's bitmap begins with a byte
-
 /**
  * What is left of every layer if only whole units were cut: the numbers of its units, and of the inputs
  * that they read. Empty if single weights are pruned.
  */
 function remains(layers, mask, before) {
-  let firstByte = 0;
   const remaining = [];
-  for (const layer of layers) {
-    const units = new Array(layer.shape[0]).fill(false);
-    const inputs = new Array(layer.weights / units.length).fill(false);
+  for (const [l, layer] of layers.entries()) {
+    const units = new Uint8Array(layer.shape[0]);
+    const inputs = new Uint8Array(layer.weights / units.length);
     let active = 0;
-    for (let u = 0, bit = 8 * firstByte; u < units.length; u++) {
-      for (let i = 0; i < inputs.length; i++, bit++) {
-        if (isActive(mask, bit) || isActive(before, bit)) {
-          active++;
-          units[u] = inputs[i] = true;
-        }
-      }
-    }
-    firstByte += bitmapBytes(layer);
+    const count = (weight) => {
+      active++;
+      units[Math.floor(weight / inputs.length)] = inputs[weight % inputs.length] = 1;
+    };
+    mask[l].forEach(count);
+    if (before !== mask) before[l].forEach((weight) => mask[l].has(weight) || count(weight));
     const numbers = (flags) => [...flags.keys()].filter((n) => flags[n]);
     const left = { units: numbers(units), inputs: numbers(inputs) };
     if (active !== left.units.length * left.inputs.length) return [];
@@ -50,7 +42,6 @@ function rings(layers, radius, left) {
   const whole = areas.reduce((sum, area) => sum + area, 0);
   let inner = radius * PITH;
   let sum = 0;
-  let firstBit = 0;
   return layers.map((layer, l) => {
     sum += areas[l];
     const outer = radius * Math.sqrt(PITH ** 2 + (1 - PITH ** 2) * (sum / whole));
@@ -63,16 +54,16 @@ function rings(layers, radius, left) {
       Math.max(1, Math.round(Math.sqrt((inputs * arc) / (outer - inner)))),
     );
     const rows = Math.ceil(inputs / columns);
-    const ring = { inner, outer, units, inputs, columns, rows, firstBit, perUnit, left: left[l], leftUnits: new Set(left[l]?.units) };
+    const ring = { inner, outer, units, inputs, columns, rows, layer: l, perUnit, left: left[l], leftUnits: new Set(left[l]?.units) };
     inner = outer;
-    firstBit += 8 * bitmapBytes(layer);
     return ring;
   });
 }
 
-/** For every pixel of a square the bit of its weight in a mask; -1 where there is no wood. */
+/** For every pixel of a square its layer, and its weight in that layer; -1 where there is no wood. */
 function cells(layers, size, radius, left) {
-  const bits = new Int32Array(size * size).fill(-1);
+  const layer = new Uint16Array(size * size);
+  const weight = new Int32Array(size * size).fill(-1);
   const all = rings(layers, radius, left);
   const centre = size / 2;
   for (let y = 0; y < size; y++) {
@@ -89,17 +80,18 @@ function cells(layers, size, radius, left) {
       const inRow = Math.min(ring.columns, ring.inputs - row * ring.columns);
       const column = Math.floor((turn * ring.units - unit) * inRow);
       const input = row * ring.columns + column;
-      bits[y * size + x] = ring.firstBit + unit * ring.perUnit + (ring.left ? ring.left.inputs[input] : input);
+      layer[y * size + x] = ring.layer;
+      weight[y * size + x] = unit * ring.perUnit + (ring.left ? ring.left.inputs[input] : input);
     }
   }
-  return bits;
+  return { layer, weight };
 }
 
 export class Stool extends HTMLElement {
   /**
    * What to draw.
    *
-   * layers: of the model; mask and before: bits of this mask and the one before it; agents: their names; fates: a letter per agent; paces: how long they train. A mask that is not loaded yet is null.
+   * layers: of the model; mask and before: the active weights of this mask and the one before it; agents: their names; fates: a letter per agent; paces: how long they train. A mask that is not loaded yet is null.
    */
   set picture(picture) {
     this.isComplete = picture.mask !== null && picture.before !== null;
@@ -180,18 +172,19 @@ export class Stool extends HTMLElement {
     if (this.layers !== layers || this.form !== form) {
       this.layers = layers;
       this.form = form;
-      this.bits = cells(layers, size, (WOOD * size) / 2, left);
+      this.cells = cells(layers, size, (WOOD * size) / 2, left);
     }
     const image = new ImageData(size, size);
     const pixels = new Uint32Array(image.data.buffer);
-    // By the previous and the current bit.
+    // By whether a weight was active, and whether it is.
     const colours = ['--pruned', '--regrown', '--removed', '--wood'].map((name) => {
       const hex = parseInt(this.colour(name).slice(1), 16);
       return 0xff000000 | ((hex & 255) << 16) | (hex & 0xff00) | (hex >> 16);
     });
     for (let p = 0; p < pixels.length; p++) {
-      const bit = this.bits[p];
-      if (bit >= 0) pixels[p] = colours[2 * isActive(old, bit) + isActive(mask, bit)];
+      const l = this.cells.layer[p];
+      const weight = this.cells.weight[p];
+      if (weight >= 0) pixels[p] = colours[2 * old[l].has(weight) + mask[l].has(weight)];
     }
     const wood = new OffscreenCanvas(size, size);
     wood.getContext('2d').putImageData(image, 0, 0);

@@ -83,12 +83,7 @@ public final class LabelCheck {
     try {
       Evaluator evaluator =
           new Evaluator(model.architecture(), run.loss()).calibrated(run.logitOffsets());
-      Dataset fitted = agreed.preprocessToTrain(data);
-      Metrics own =
-          evaluator
-              .evaluate(
-                  model.parameters(), model.mask(), fitted.subset(some(fitted.size(), MAX_SAMPLES)))
-              .metrics();
+      Metrics own = evaluator.evaluate(model.weights(), toScore(agreed, data)).metrics();
       return doubt((ClassMetrics) own, common.get(), classes)
           .map(what -> withRemedy(warning(run.id(), what), model, data));
     } catch (IllegalArgumentException e) {
@@ -150,6 +145,15 @@ public final class LabelCheck {
             names.getFirst(),
             names.getLast(),
             MappingAdvice.toSwap(data, run, names.getFirst(), names.getLast()));
+  }
+
+  /**
+   * Preprocesses some of a partner's samples, so that a model can be scored on them. It leaves out
+   * those without a known label, which a run with differential privacy would keep.
+   */
+  static Dataset toScore(TrainingPlan run, Dataset data) {
+    Dataset fitted = run.preprocessToTrain(data).labelled();
+    return fitted.subset(some(fitted.size(), MAX_SAMPLES));
   }
 
   /** Returns up to {@code most} evenly spaced indices below {@code samples}. */

@@ -17,7 +17,9 @@ import io.coppice.run.SizeLimit;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -50,6 +52,18 @@ record ModelChoice(
 
   private static final int RECENT_MODELS = 12;
 
+  /** A model that predicts each data set only once, although several checks need the result. */
+  private record Contender(TrainedModel model, Map<Dataset, Predictions> known) {
+
+    Contender(TrainedModel model) {
+      this(model, new IdentityHashMap<>());
+    }
+
+    Predictions on(Dataset data) {
+      return known.computeIfAbsent(data, _ -> new Predictions(model, data));
+    }
+  }
+
   /** Stores the model, puts it into use if it passes the checks, and returns its name. */
   String offer(ModelCard common) throws IOException {
     return offer(common, Optional.empty());
@@ -66,14 +80,16 @@ record ModelChoice(
   private String offer(ModelCard common, Optional<String> storedAs) throws IOException {
     Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
+    Contender offered = new Contender(common.model());
+    Contender judge = old.map(ModelCard::model).map(Contender::new).orElse(offered);
     // Check the labels with the older model, because a malicious partner may have poisoned the new
     // one.
-    Optional<String> doubt = doubt(old.orElse(common).model(), common.model());
+    Optional<String> doubt = doubt(judge, offered);
     doubt.ifPresent(
         why -> say.info("Skipped testing %s on your data, because %s", common.model().run(), why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
-      test(common, own, isUnseen);
+      test(common, own, offered.on(own), isUnseen);
     }
     common.suspicion().ifPresent(say);
     Optional<String> objection =
@@ -101,7 +117,7 @@ record ModelChoice(
               "may have learnt from damaged data. It is tested once you have corrected or accepted your export");
     }
     if (objection.isEmpty() && canCompare) {
-      objection = judgeBias(common, best);
+      objection = judgeBias(common, offered, best, judge);
     }
     // A lower limit on model size or compute justifies a worse score. It must not override the
     // checks above, or the operator could bypass them by lowering the limit.
@@ -111,7 +127,7 @@ record ModelChoice(
             && best.isPresent()
             && ModelStore.exceeds(store.common(best.get()), sizeLimit);
     if (objection.isEmpty() && canCompare) {
-      objection = best.flatMap(rival -> loss(common, rival));
+      objection = best.flatMap(rival -> loss(common, offered.on(own), rival, judge.on(own)));
     }
     String name = storedAs.isPresent() ? storedAs.get() : store.add(series, common);
     if (storedAs.isPresent()) {
@@ -147,8 +163,8 @@ record ModelChoice(
   }
 
   /** Adds the scores on the partner's data to a card. */
-  static void test(ModelCard card, Dataset own, boolean isUnseen) {
-    card.testOn(own, isUnseen);
+  static void test(ModelCard card, Dataset own, Predictions answers, boolean isUnseen) {
+    card.testOn(own, answers, isUnseen);
     card.json().withObjectProperty("own").put("training", !isUnseen);
   }
 
@@ -192,22 +208,20 @@ record ModelChoice(
     }
   }
 
-  private Optional<String> doubt(TrainedModel judge, TrainedModel offered) throws IOException {
+  private Optional<String> doubt(Contender judge, Contender offered) throws IOException {
     try {
-      Predictions predictions = new Predictions(offered, own);
-      if (predictions.labelled().length == 0) {
+      if (offered.on(own).labelled().length == 0) {
         return Optional.of("none of your labels is a class of the model.");
       }
-      Optional<List<Integer>> pair =
-          (judge.equals(offered) ? predictions : new Predictions(judge, own)).swappedLabels();
+      Optional<List<Integer>> pair = judge.on(own).swappedLabels();
       if (pair.isEmpty()) {
         return damage().map(why -> "they may be damaged. " + why);
       }
       List<Integer> two = pair.get();
       say.accept(
-          LabelCheck.warning(judge.run(), "mixes up two of your classes")
-              .withRemedy(LabelCheck.remedy(judge.data(), two, own)));
-      List<String> classes = judge.data().classes();
+          LabelCheck.warning(judge.model.run(), "mixes up two of your classes")
+              .withRemedy(LabelCheck.remedy(judge.model.data(), two, own)));
+      List<String> classes = judge.model.data().classes();
       return Optional.of(
           "your labels %s and %s look swapped."
               .formatted(classes.get(two.getFirst()), classes.get(two.getLast())));
@@ -295,23 +309,23 @@ record ModelChoice(
    * gap between the mean prediction and the true mean or class frequency. On tabular data, a clear
    * bias causes a warning even if the model is accepted.
    */
-  private Optional<String> judgeBias(ModelCard card, Optional<String> best) {
-    TrainedModel offered = card.model();
+  private Optional<String> judgeBias(
+      ModelCard card, Contender offered, Optional<String> best, Contender ofBest) {
     // Use the larger set, because a bias also shows on training data, but only with many samples.
     Dataset samples = train.size() > own.size() ? train : own;
-    Predictions answers = new Predictions(offered, samples);
+    Predictions answers = offered.on(samples);
     List<Predictions.Bias> biases = answers.biases();
     if (biases.isEmpty()) {
       return Optional.empty();
     }
     warnOfBias(card, biases);
     for (String name : best.map(this::rivals).orElse(List.of())) {
-      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), samples);
+      Predictions earlier = best.get().equals(name) ? ofBest.on(samples) : predict(name, samples);
       Optional<Predictions.Bias> beyond = answers.biasBeyond(earlier);
       if (beyond.isPresent()) {
         return Optional.of(
             "is clearly more biased on your data than %s: %s"
-                .formatted(name, text(offered, beyond.get())));
+                .formatted(name, text(offered.model, beyond.get())));
       }
       if (best.get().equals(name) && earlier.hasAtLeast(biases)) {
         break; // the model in use is already at least as biased
@@ -355,11 +369,11 @@ record ModelChoice(
             Notation.plain(bias.actual(), 3));
   }
 
-  private Optional<String> loss(ModelCard offered, String best) {
-    Predictions answers = new Predictions(offered.model(), own);
+  private Optional<String> loss(
+      ModelCard offered, Predictions answers, String best, Predictions ofBest) {
     double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
     for (String name : rivals(best)) {
-      Predictions earlier = new Predictions(OnnxFile.read(store.common(name)), own);
+      Predictions earlier = name.equals(best) ? ofBest : predict(name, own);
       if (name.equals(best) && answers.worseThan(earlier, 0, 0) <= 0) {
         break;
       }
@@ -372,6 +386,11 @@ record ModelChoice(
       }
     }
     return Optional.empty();
+  }
+
+  /** Older models' predictions are not kept, because a long series would fill the heap. */
+  private Predictions predict(String name, Dataset samples) {
+    return new Predictions(OnnxFile.read(store.common(name)), samples);
   }
 
   /**

@@ -8,6 +8,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.learning.export.OnnxFile;
+import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import java.io.IOException;
@@ -261,8 +262,8 @@ final class PersonalModels {
         return Optional.empty();
       }
       Personalisation found = Personalisation.blend(card.sizeLimit(), common, train, test, pause);
-      found.tell(card, say);
-      card.writeBeside(store.common(base));
+      found.tell(say);
+      found.addTo(card).writeBeside(store.common(base));
       return found.keepsAdapted() ? Optional.of(found.model()) : Optional.empty();
     }
 
@@ -271,7 +272,8 @@ final class PersonalModels {
       if (isBlend && test.isEmpty()) {
         personal.json().remove("own"); // training scores would flatter the ensemble's trees
       } else {
-        ModelChoice.test(personal, test.orElse(train), test.isPresent());
+        Dataset own = test.orElse(train);
+        ModelChoice.test(personal, own, new Predictions(personal.model(), own), test.isPresent());
       }
       String name =
           store.addPersonal(

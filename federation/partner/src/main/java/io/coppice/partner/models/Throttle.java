@@ -3,6 +3,7 @@ package io.coppice.partner.models;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.concurrent.CancellationException;
 
 /**
  * Limits the share of time spent on a repeated task, by requiring a pause after each execution. Not
@@ -29,13 +30,19 @@ final class Throttle {
 
   /**
    * Runs the work now. {@link #isOpen} is then false until the pause ends, even if the work failed.
+   * Cancelled work causes no pause, because it is still due.
    */
   void run(Runnable work) {
     Instant start = clock.instant();
+    boolean isCancelled = false;
     try {
       work.run();
+    } catch (CancellationException e) {
+      isCancelled = true;
+      throw e;
     } finally {
-      Duration pause = Duration.between(start, clock.instant()).multipliedBy(PAUSE_FACTOR);
+      Duration pause =
+          Duration.between(start, clock.instant()).multipliedBy(isCancelled ? 0 : PAUSE_FACTOR);
       opensAt = clock.instant().plus(pause.compareTo(MAX_PAUSE) < 0 ? pause : MAX_PAUSE);
     }
   }

@@ -1,6 +1,6 @@
 package io.coppice.partner.python;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.partner.trainer.VerifiedWeights;
 import io.coppice.protocol.ledger.RunState;
@@ -74,7 +74,7 @@ public final class ScriptEvaluator implements RunFollower.Listener {
           RunModel model = follower.fold().model();
           boolean isLast = state.isOver() && model.round() == state.lastClosedRound();
           if (isLast || run.isEvaluated(model.round())) {
-            evaluate(model.round(), model.mask(), model.parameters());
+            evaluate(model.round(), model.weights());
           }
           if (isLast && model.maskVersion() == run.maskVersionIn(model.nextRound())) {
             return model;
@@ -87,10 +87,10 @@ public final class ScriptEvaluator implements RunFollower.Listener {
   @Override
   public void folded(FoldedRound round) {
     if (round.round() == 0) {
-      evaluate(-1, round.mask(), round.before());
+      evaluate(-1, round.before());
     }
     if (run.isEvaluated(round.round())) {
-      evaluate(round.round(), round.mask(), round.after());
+      evaluate(round.round(), round.after());
     }
   }
 
@@ -101,10 +101,10 @@ public final class ScriptEvaluator implements RunFollower.Listener {
     }
   }
 
-  private void evaluate(int round, Mask mask, float[] parameters) {
+  private void evaluate(int round, Weights model) {
     if (evaluated.add(round)) {
       script
-          .test(run.id(), round, mask, parameters, EvaluationRecords.EVALUATOR)
+          .test(run.id(), round, model, EvaluationRecords.EVALUATOR)
           .ifPresent(figures -> log.tell(run.id(), figures));
     }
   }

@@ -1,6 +1,6 @@
 package io.coppice.partner.trainer;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.learning.training.ClassMetrics;
 import io.coppice.run.OwnScore;
 import io.coppice.run.RunModel;
@@ -11,8 +11,7 @@ import java.util.Optional;
 public interface Tester {
 
   /** Tests a model on the test data; empty if there are none. */
-  Optional<RoundEvaluated> test(
-      String runId, int round, Mask mask, float[] parameters, String evaluator);
+  Optional<RoundEvaluated> test(String runId, int round, Weights model, String evaluator);
 
   /**
    * Tests a model on the training data, to detect swapped labels; empty unless it is a classifier.

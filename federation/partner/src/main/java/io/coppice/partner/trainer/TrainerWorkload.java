@@ -233,7 +233,7 @@ public final class TrainerWorkload implements Workload {
     public void evaluate(FoldedRound round, Consumer<RoundEvaluated> publish) {
       if (trainer instanceof Tester tester) {
         String agent = Voucher.agentOf(home.partner());
-        inTurn(run, () -> tester.test(run.id(), round.round(), round.mask(), round.after(), agent))
+        inTurn(run, () -> tester.test(run.id(), round.round(), round.after(), agent))
             // Drop the per-class counts, because they could reveal single samples.
             .map(figures -> RoundEvaluated.newBuilder(figures).setAnswers(null).build())
             .ifPresent(publish);

@@ -7,7 +7,7 @@ import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
@@ -56,8 +56,7 @@ class ModelCardTest {
             network,
             Loss.SOFTMAX_CROSS_ENTROPY,
             data,
-            Mask.full(network.layout()),
-            new float[] {weight, 0, 0, 0},
+            Weights.full(network.layout(), new float[] {weight, 0, 0, 0}),
             "",
             offsets));
   }
@@ -208,8 +207,7 @@ class ModelCardTest {
             network,
             Loss.SOFTMAX_CROSS_ENTROPY,
             DataSpec.ofTable(Optional.of("label"), List.of("ill", "well"), columns),
-            Mask.full(network.layout()),
-            new float[] {large, 9, large, 8, 0, 0},
+            Weights.full(network.layout(), new float[] {large, 9, large, 8, 0, 0}),
             "",
             List.of());
     Path rows =

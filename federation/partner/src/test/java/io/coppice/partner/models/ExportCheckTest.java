@@ -2,7 +2,7 @@ package io.coppice.partner.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -239,8 +239,7 @@ class ExportCheckTest {
             network,
             isNumber ? Loss.SQUARED_ERROR : Loss.SOFTMAX_CROSS_ENTROPY,
             isNumber ? spec.predicting(new Target(0, 1, "")) : spec,
-            Mask.full(network.layout()),
-            parameters,
+            Weights.full(network.layout(), parameters),
             "",
             List.of()));
   }

@@ -4,16 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Labels;
+import io.coppice.data.Samples;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
+import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.run.Footprint;
@@ -25,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
@@ -65,8 +69,7 @@ class ModelChoiceTest {
             network,
             Loss.SOFTMAX_CROSS_ENTROPY,
             data,
-            Mask.full(network.layout()),
-            parameters,
+            Weights.full(network.layout(), parameters),
             "",
             List.of()));
   }
@@ -101,6 +104,46 @@ class ModelChoiceTest {
         all.where(i -> i < testRows),
         hasTestData,
         note -> told.add(note.toString()));
+  }
+
+  @Test
+  void eachModelPredictsTheDataOnce() throws IOException {
+    AtomicInteger reads = new AtomicInteger();
+    Samples counted =
+        (x, target, offset) -> {
+          reads.incrementAndGet();
+
+          target[offset] = x;
+        };
+    int[] classes = IntStream.range(0, 200).map(x -> x / 100).toArray();
+    Dataset data =
+        new Dataset(new Dataset.Shape(1, 1, 1, 2), counted, Labels.numbered("", classes, 2));
+    Function<ModelCard, ModelCard> unnamed =
+        card ->
+            ModelCard.of(
+                new TrainedModel(
+                    card.model().run(),
+                    0,
+                    0,
+                    card.model().architecture(),
+                    card.model().loss(),
+                    DataSpec.ofClasses(List.of("0", "1")),
+                    card.model().weights(),
+                    "",
+                    List.of()));
+    ModelChoice choice = new ModelChoice(store(), "s", data, data, false, _ -> {});
+    ModelCard first = unnamed.apply(model("s1", 150)); // biased, so that all checks run
+    reads.set(0);
+    var _ = new Predictions(first.model(), data);
+    int once = reads.getAndSet(0);
+
+    choice.offer(first);
+    assertThat(reads.getAndSet(0))
+        .as("a prediction, and the search for equal rows")
+        .isEqualTo(2 * once);
+    choice.offer(unnamed.apply(model("s2", 140)));
+    assertThat(reads).as("this model, and the one in use").hasValue(2 * once);
+    assertThat(store().current()).isEqualTo("s2");
   }
 
   @Test
@@ -270,8 +313,7 @@ class ModelChoiceTest {
             plain.architecture(),
             plain.loss(),
             plain.data(),
-            plain.mask(),
-            plain.parameters(),
+            plain.weights(),
             "",
             List.of(0.0, offset)));
   }
@@ -311,8 +353,7 @@ class ModelChoiceTest {
                 old.architecture(),
                 loss,
                 data,
-                old.mask(),
-                old.parameters(),
+                old.weights(),
                 "",
                 List.of(offsets)));
     changed.json().put("differentialPrivacy", true);
@@ -403,8 +444,7 @@ class ModelChoiceTest {
             network,
             Loss.SQUARED_ERROR,
             data,
-            Mask.full(network.layout()),
-            parameters,
+            Weights.full(network.layout(), parameters),
             "",
             List.of()));
   }

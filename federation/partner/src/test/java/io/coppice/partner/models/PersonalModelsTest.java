@@ -3,7 +3,7 @@ package io.coppice.partner.models;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.common.WholeFile;
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
@@ -30,6 +30,7 @@ import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
@@ -137,8 +138,7 @@ class PersonalModelsTest {
         network,
         Loss.SOFTMAX_CROSS_ENTROPY,
         DataSpec.ofTable(Optional.of("label"), List.of("ill", "well"), columns),
-        Mask.full(network.layout()),
-        new float[] {weight, 0, -weight, 0, 0, 0},
+        Weights.full(network.layout(), new float[] {weight, 0, -weight, 0, 0, 0}),
         "",
         List.of());
   }
@@ -175,6 +175,21 @@ class PersonalModelsTest {
     assertThat(store.current()).isEqualTo("s2.adapted");
     assertThat(blends()).containsExactly(answering());
     assertThat(store.before("s2.adapted")).containsExactly("s1");
+  }
+
+  @Test
+  void aBlendThatHasGivenWayIsMadeAgainWithoutAPause() throws IOException {
+    String first = answering();
+    export(1, 200, Export.SOUND);
+    duringTraining =
+        () -> {
+          throw new CancellationException();
+        };
+    Assertions.assertThatThrownBy(this::renew).isInstanceOf(CancellationException.class);
+
+    duringTraining = () -> {};
+    personal.renew();
+    assertThat(answering()).isNotEqualTo(first);
   }
 
   @Test

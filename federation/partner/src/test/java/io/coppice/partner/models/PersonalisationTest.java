@@ -3,7 +3,7 @@ package io.coppice.partner.models;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
@@ -48,7 +49,7 @@ class PersonalisationTest {
               .complete()
               .build(),
           0);
-  private final Mask mask = Mask.full(run.layout());
+  private final Weights initial = Weights.full(run.layout(), run.initialParameters());
   private final TrainedModel common =
       RoundedModel.of(
           new TrainedModel(
@@ -58,8 +59,7 @@ class PersonalisationTest {
               run.architecture(),
               run.loss(),
               run.dataSpec(),
-              mask,
-              new float[] {1.5f, 0, -1.5f, 0, 0, 0},
+              initial.with(new float[] {1.5f, 0, -1.5f, 0, 0, 0}),
               "Epsilon is 8.",
               List.of()),
           Precision.INT8);
@@ -72,8 +72,7 @@ class PersonalisationTest {
               run.architecture(),
               Loss.SOFTMAX_CROSS_ENTROPY,
               run.dataSpec(),
-              mask,
-              common.parameters(),
+              common.weights(),
               "Epsilon is 8.",
               List.of()),
           Precision.INT8);
@@ -112,13 +111,24 @@ class PersonalisationTest {
   }
 
   private Personalisation of(Dataset own, Dataset test) {
-    return Personalisation.of(
-        run, common, run.initialParameters(), own, Optional.ofNullable(test), () -> {});
+    return Personalisation.of(run, common, initial, own, Optional.ofNullable(test), () -> {});
   }
 
   private Personalisation blend(Dataset own, Dataset test) {
-    return Personalisation.of(
-        run, blendable, run.initialParameters(), own, Optional.ofNullable(test), () -> {});
+    return Personalisation.of(run, blendable, initial, own, Optional.ofNullable(test), () -> {});
+  }
+
+  @Test
+  void scoringCanGiveWayToo() throws IOException {
+    Dataset own = patients(100, true);
+    List<Integer> pauses = new ArrayList<>();
+    for (int tested : List.of(100, 1000)) {
+      AtomicInteger count = new AtomicInteger();
+      Optional<Dataset> test = Optional.of(patients(tested, true));
+      Personalisation.of(run, common, initial, own, test, count::incrementAndGet);
+      pauses.add(count.get());
+    }
+    assertThat(pauses.getLast()).isGreaterThan(pauses.getFirst() + 50);
   }
 
   @Test
@@ -261,10 +271,9 @@ class PersonalisationTest {
   @Test
   void intervalCoversTheTrueGainNineteenTimesInTwenty() throws IOException {
     Dataset all = run.preprocess(patients(10_000, true));
-    float[] worse = {1, 1, -1, -1, 0, 0};
+    Weights worse = initial.with(new float[] {1, 1, -1, -1, 0, 0});
     Scores ofAll = new Scores(all, run.architecture(), run.loss(), List.of());
-    double truth =
-        ofAll.of(ofAll.outputs(common.parameters(), mask)) - ofAll.of(ofAll.outputs(worse, mask));
+    double truth = ofAll.of(ofAll.outputs(common.weights())) - ofAll.of(ofAll.outputs(worse));
     int covered = 0;
     for (int from = 0; from < all.size(); from += 100) {
       Scores scores =
@@ -274,9 +283,7 @@ class PersonalisationTest {
               run.loss(),
               List.of());
       Scores.Interval gain =
-          scores
-              .gain(scores.outputs(common.parameters(), mask), scores.outputs(worse, mask))
-              .orElseThrow();
+          scores.gain(scores.outputs(common.weights()), scores.outputs(worse)).orElseThrow();
       covered += gain.low() <= truth && truth <= gain.high() ? 1 : 0;
     }
     assertThat(covered).isBetween(89, 99);

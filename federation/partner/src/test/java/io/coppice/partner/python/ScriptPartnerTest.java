@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.EvaluationMode;
@@ -35,7 +36,9 @@ class ScriptPartnerTest {
   void scriptDoesNotEvaluateForAgentsThatTestOnTheirOwnData() {
     ParameterLayout layout = ParameterLayout.builder().bias("out", 1).build();
     TrainingRun run =
-        Definitions.run("own").setModel(ImportedNetwork.toLog(layout, new float[1])).build();
+        Definitions.run("own")
+            .setModel(ImportedNetwork.toLog(Weights.full(layout, new float[1])))
+            .build();
     run.getEvaluation().setMode(EvaluationMode.FEDERATED);
     run.getCost().setComputationSecondsPerWeight(List.of());
 

@@ -3,6 +3,7 @@ package io.coppice.partner.trainer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.coppice.common.model.Weights;
 import io.coppice.learning.onnx.WeightsFile;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.schemas.TrainingRun;
@@ -71,7 +72,7 @@ class Nd4jTrainerTest {
     WeightsFile saved = WeightsFile.read(directory.resolve("own.npz"));
     TrainingRun run =
         Definitions.run("own")
-            .setModel(ImportedNetwork.toLog(saved.layout(), saved.parameters()))
+            .setModel(ImportedNetwork.toLog(Weights.ofNonZero(saved.layout(), saved.parameters())))
             .build();
 
     trainer.prepare(run);

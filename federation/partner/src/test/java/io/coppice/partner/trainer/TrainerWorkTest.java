@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
-import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterLayout;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.PartnerHome;
@@ -257,14 +257,15 @@ class TrainerWorkTest {
   }
 
   private float[] work(TrainingRun definition, Trainer own, int round) {
-    definition.setModel(ImportedNetwork.toLog(LAYOUT, new float[3]));
+    definition.setModel(ImportedNetwork.toLog(Weights.full(LAYOUT, new float[3])));
     definition.getCost().setComputationSecondsPerWeight(List.of(1.0));
     TrainingPlan run = TrainingPlan.of(definition, 0);
     TrainerSamples samples =
         new TrainerSamples(
             run, own, home(), new ConsentPolicy(home()), note -> said.add(note.toString()));
     RunModel model =
-        new RunModel(round - 1, new MaskPublished(), Mask.full(LAYOUT), new float[] {10, -20, 7});
+        new RunModel(
+            round - 1, new MaskPublished(), Weights.full(LAYOUT, new float[] {10, -20, 7}));
     return new TrainerWork(run, own, samples, samples.refresh(), note -> said.add(note.toString()))
         .compute(model)
         .values()

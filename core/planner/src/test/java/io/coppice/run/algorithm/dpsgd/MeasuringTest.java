@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.model.Mask;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
@@ -96,7 +97,9 @@ class MeasuringTest {
 
   private float[] update(int round, float[] model, AgentData data) {
     return MeasuringWork.measure(
-            run, new RunModel(round - 1, new MaskPublished(), Mask.full(run.layout()), model), data)
+            run,
+            new RunModel(round - 1, new MaskPublished(), Weights.full(run.layout(), model)),
+            data)
         .values()
         .floats();
   }
@@ -120,8 +123,8 @@ class MeasuringTest {
     for (int round = run.trainingRounds(); round <= run.lastRound(); round++) {
       ServerStep server = run.algorithm().server(run);
       server.restore(checkpoint, mask);
-      model = server.apply(round, sums.apply(round, model), mask, model);
-      checkpoint = server.checkpoint(model, mask);
+      model = server.apply(round, sums.apply(round, model), new Weights(mask, model)).values();
+      checkpoint = server.checkpoint(new Weights(mask, model));
     }
     return model;
   }

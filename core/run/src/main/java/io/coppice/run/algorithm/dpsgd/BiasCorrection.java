@@ -1,6 +1,8 @@
 package io.coppice.run.algorithm.dpsgd;
 
+import io.coppice.common.model.Mask;
 import io.coppice.common.model.ParameterTensor;
+import io.coppice.common.model.Weights;
 import io.coppice.data.Target;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.dpsgd.Measurement.Sum;
@@ -57,7 +59,7 @@ final class BiasCorrection {
   private final double zero;
 
   private final ParameterTensor weights;
-  private final int bias;
+  private final ParameterTensor biases;
 
   /**
    * @param run has a built-in network that predicts a number
@@ -67,7 +69,7 @@ final class BiasCorrection {
     String head = run.layout().tensors().getLast().layer();
     zero = -target.mean() / target.deviation();
     weights = run.layout().find(head, ParameterTensor.Role.WEIGHT).orElseThrow();
-    bias = run.layout().find(head, ParameterTensor.Role.BIAS).orElseThrow().offset();
+    biases = run.layout().find(head, ParameterTensor.Role.BIAS).orElseThrow();
   }
 
   /**
@@ -95,7 +97,7 @@ final class BiasCorrection {
    *
    * @param state {@link #STATE} values, zeros at first; they are updated
    */
-  void apply(Measurement sums, float[] state, float[] model) {
+  void apply(Measurement sums, float[] state, Weights model) {
     double records = sums.of(Sum.RECORDS) / OF_OTHERS;
     if (records <= 0) {
       return;
@@ -113,10 +115,13 @@ final class BiasCorrection {
     double offset =
         Math.clamp(
             factor * state[2] + (1 - factor) * output + gain * residual, -MAX_OFFSET, MAX_OFFSET);
-    for (int i = weights.offset(); i < weights.end(); i++) {
-      model[i] = (float) (factor * model[i]);
+    float[] values = model.values();
+    Mask.Span span = model.mask().span(weights);
+    for (int i = span.from(); i < span.to(); i++) {
+      values[i] = (float) (factor * values[i]);
     }
-    model[bias] = (float) (factor * ((double) model[bias] - state[2]) + offset);
+    int bias = model.mask().span(biases).from();
+    values[bias] = (float) (factor * ((double) values[bias] - state[2]) + offset);
     state[1] = (float) (factor * before - 1);
     state[2] = (float) offset;
   }

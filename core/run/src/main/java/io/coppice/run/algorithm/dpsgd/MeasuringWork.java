@@ -78,7 +78,7 @@ final class MeasuringWork {
 
   private void addErrors(Dataset heldOut) {
     CappedError capped = new CappedError(run.architecture(), run.loss(), ERROR_CAP);
-    double[] errors = capped.of(model.parameters(), model.mask(), heldOut);
+    double[] errors = capped.of(model.weights(), heldOut);
     double[] guessing = capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), heldOut);
     double unit = run.dataSpec().target().map(MeasuringWork::errorUnit).orElse(1.0);
     for (int i = 0; i < errors.length; i++) {
@@ -109,8 +109,7 @@ final class MeasuringWork {
 
   private void addResiduals(Dataset data) {
     float[] outputs =
-        new Scores(data, run.architecture(), run.loss(), List.of())
-            .outputs(model.parameters(), model.mask());
+        new Scores(data, run.architecture(), run.loss(), List.of()).outputs(model.weights());
     BiasCorrection correction = new BiasCorrection(run);
     for (int[] samples : data.records()) {
       int[] known = IntStream.of(samples).filter(data::isKnown).toArray();

@@ -29,8 +29,8 @@ final class RecordWork {
     ClippedGradientSum sum =
         TableDpSgd.isOf(run.definition())
             ? ClippedGradientSum.byError(
-                trainer, data, model.parameters(), model.mask(), sensitivity, run.classWeights())
-            : ClippedGradientSum.of(trainer, data, model.parameters(), model.mask(), sensitivity);
+                trainer, data, model.weights(), sensitivity, run.classWeights())
+            : ClippedGradientSum.of(trainer, data, model.weights(), sensitivity);
     if (sum.leftOut() > 0) {
       LOG.warn("{} records had no finite gradient", sum.leftOut());
     }

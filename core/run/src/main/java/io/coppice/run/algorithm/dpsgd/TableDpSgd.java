@@ -1,6 +1,7 @@
 package io.coppice.run.algorithm.dpsgd;
 
 import io.coppice.learning.training.ClippedGradientSum;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.AgentData;
 import io.coppice.run.Choice;
 import io.coppice.run.ClientWork;
@@ -25,7 +26,7 @@ import java.util.Optional;
  */
 public final class TableDpSgd extends DpSgd {
 
-  public static final String NAME = "dpsgd-table";
+  public static final String NAME = RunDefinition.TABLE_DP_SGD;
 
   @Override
   public String name() {

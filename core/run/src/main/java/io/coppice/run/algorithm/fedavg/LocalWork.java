@@ -85,8 +85,7 @@ final class LocalWork implements ClientWork {
                   cached,
                   samples,
                   training.getLocalSteps(),
-                  model.parameters(),
-                  model.mask(),
+                  model.weights(),
                   run.learningRate(round),
                   importance.targetIn(round),
                   () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
@@ -102,8 +101,7 @@ final class LocalWork implements ClientWork {
               weight,
               update.meanLoss(),
               seconds,
-              new Values.Mean(
-                  update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
+              new Values.Mean(update.decayed(model.weights(), decay).activeDelta()),
               importance.upload(round));
         });
   }

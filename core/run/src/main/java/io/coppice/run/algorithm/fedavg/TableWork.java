@@ -69,8 +69,7 @@ final class TableWork implements ClientWork {
             train,
             samples(round),
             training.getLocalSteps(),
-            model.parameters(),
-            model.mask(),
+            model.weights(),
             run.learningRate(round),
             importance.targetIn(round),
             () -> run.isPrivate() || turn.allows(ClientUpdate.secondsSince(start)));
@@ -84,7 +83,7 @@ final class TableWork implements ClientWork {
         Math.max(1, (long) (done * maxWeight())),
         update.meanLoss(),
         seconds,
-        new Values.Mean(update.decayed(model.parameters(), model.mask(), decay).activeDelta()),
+        new Values.Mean(update.decayed(model.weights(), decay).activeDelta()),
         Optional.of(upload(round, errors)));
   }
 
@@ -98,7 +97,7 @@ final class TableWork implements ClientWork {
   private float[] validate(RunModel model, Dataset rows) {
     CappedError capped = new CappedError(run.architecture(), run.loss(), ValidationSums.CAP);
     return ValidationSums.upload(
-        mean(capped.of(model.parameters(), model.mask(), rows)),
+        mean(capped.of(model.weights(), rows)),
         mean(capped.ofGuessing(run.dataSpec().shares(), run.classWeights(), rows)));
   }
 

@@ -2,6 +2,7 @@ package io.coppice.run.policy.example;
 
 import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
+import io.coppice.common.model.Weights;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
@@ -39,7 +40,7 @@ public final class RandomSparse implements MaskPolicy {
   }
 
   @Override
-  public Mask initialMask(TrainingPlan run, float[] parameters) {
+  public Mask initialMask(TrainingPlan run, Weights initial) {
     return draw(run, -1);
   }
 
