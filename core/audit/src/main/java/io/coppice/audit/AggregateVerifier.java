@@ -152,6 +152,9 @@ final class AggregateVerifier implements AutoCloseable {
    * failure.
    */
   private static RuntimeException worse(RuntimeException known, ExecutionException found) {
+    if (found.getCause() instanceof OutOfMemoryError shortage) {
+      throw shortage; // unwrapped, so that the user is told how to give Java more memory
+    }
     if (!(found.getCause() instanceof RuntimeException failure)) {
       return new IllegalStateException(found.getCause());
     }

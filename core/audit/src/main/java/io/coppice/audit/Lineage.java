@@ -2,6 +2,9 @@ package io.coppice.audit;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Figures;
+import io.coppice.common.model.Weights;
+import io.coppice.common.user.HeapGuard;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
@@ -14,6 +17,7 @@ import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.RoundNorms;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.LogKeys;
@@ -199,10 +203,21 @@ public final class Lineage {
     EarlierRound from = claimed.getFrom();
     try {
       checkRound(source, earlier, from);
+      // A pruned model may fit a device that is too small for the rounds before the pruning.
+      if (store != VerifiedModels.NONE
+          && !HeapGuard.hasRoom(RunCosts.replayHeap(earlier))
+          && store
+              .find(source, earlier, from.getRound(), from.getRound(), false)
+              .snapshot()
+              .isEmpty()) {
+        return Optional.of(
+            "verifying that run takes %s of Java's heap, which this device lacks. Give it more with COPPICE_JAVA_OPTS, or rely on the other partners with 'coppice join --no-keeper'"
+                .formatted(Figures.bytes(RunCosts.replayHeap(earlier))));
+      }
       Optional<String> seal = Optional.of(Digests.hex(from.getDigest()));
       RunModel trained =
           replay(source, earlier, from.getRound(), seal, updates, threads, store).model();
-      float[] weights = ContinuedModel.parameters(earlier, trained, run.definition());
+      Weights weights = ContinuedModel.weights(earlier, trained, run.definition());
       int classes = run.definition().getArchitecture().getClasses();
       checkArgument(
           ContinuedModel.toLog(earlier, from, classes, _ -> weights).equals(claimed),
