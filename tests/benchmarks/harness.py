@@ -40,13 +40,13 @@ class Trial(contextlib.ExitStack):
         return copy
 
 
-def start_coalition(trial, coppice, own, test, bits_per_second=None):
+def start_coalition(trial, coppice, own, test, bits_per_second=None, host_environment=None, partner_environment=None):
     """Starts a host with the 'test' data, and one partner for each of the data in 'own'. Waits until all are ready.
 
     Returns the host, the partners and their links. Without 'bits_per_second' there are no links.
     """
     port = free_port()
-    host = trial.start(coppice, "host", f"127.0.0.1:{port}", "--test-data", test)
+    host = trial.start(coppice, "host", f"127.0.0.1:{port}", "--test-data", test, **host_environment or {})
     host.wait_for("Ctrl-C ends it")
     trial.start(coppice, "invite", *PARTNERS).finish()
     partners, links = [], []
@@ -59,7 +59,8 @@ def start_coalition(trial, coppice, own, test, bits_per_second=None):
         if bits_per_second:
             links.append(trial.enter_context(ThinLink(port, bits_per_second)))
             options += ["--proxy", f"http://{links[-1].address}"]
-        partners.append(trial.start(coppice, "join", f"{name}.invitation", *options, answers="yes\n" * 3))
+        partners.append(trial.start(coppice, "join", f"{name}.invitation", *options, answers="yes\n" * 3,
+                                    **partner_environment or {}))
     for partner in partners:
         partner.wait_for(r"Ready\.")
     return host, partners, links

@@ -18,6 +18,7 @@ import pyarrow.parquet
 from harness import OURS, PARTNERS, Trial, start_coalition
 
 FAST_LINK = 1e9
+ACCURACY = r"^round \d+.*?(?<!balanced )accuracy (\d\.\d+)"
 # The paper reports plain accuracy, so rare classes get no more weight.
 COMMON = "--batch 20 --set training.class-weights=false --accept-unprotected"
 
@@ -53,7 +54,7 @@ def measure(trial, coalition, name, options):
         partner.wait_for(rf"is now the \w+ model of {name}|{name}\b.*(no better model|is stored)")
     up, down, partner_cpu, host_cpu = (spent() - before).max(0)
     trial.start(OURS, "audit", "verify", name).wait_for("is verified")
-    accuracy = run.printed(r"^round \d+.*?(?<!balanced )accuracy (\d\.\d+)")[-1][1][1]
+    accuracy = run.printed(ACCURACY)[-1][1][1]
     print(f"{options}: accuracy {accuracy}, {up + down:.2f} MB ({up:.2f} up, {down:.2f} down),"
           f" {partner_cpu:.0f} CPU seconds of a partner, {host_cpu:.0f} of the host", flush=True)
 
