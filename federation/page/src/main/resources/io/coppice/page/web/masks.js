@@ -1,5 +1,5 @@
-// The active weights of masks, loaded when they are first shown. A sparse layer stays a list, so a huge
-// network costs only what its active weights cost.
+// The active weights of masks, loaded when they are first shown. A sparse layer stays a list, so a
+// huge network costs only what its active weights cost.
 
 const KEPT_BYTES = 32 << 20;
 const RETRY = 2_000;
@@ -55,7 +55,7 @@ class Positions {
   }
 }
 
-/** Reads each layer's length and bytes. The log has runs only if they are shorter than the bitmap. */
+/** Reads each layer's length and bytes. The log has runs only where a bitmap is longer. */
 function decode(buffer, layers) {
   let next = 0;
   return layers.map(({ weights }) => {

@@ -60,7 +60,7 @@ function rings(layers, radius, left) {
   });
 }
 
-/** For every pixel of a square its layer, and its weight in that layer; -1 where there is no wood. */
+/** For each pixel of a square, its layer and its weight there; -1 where there is no wood. */
 function cells(layers, size, radius, left) {
   const layer = new Uint16Array(size * size);
   const weight = new Int32Array(size * size).fill(-1);
@@ -91,7 +91,9 @@ export class Stool extends HTMLElement {
   /**
    * What to draw.
    *
-   * layers: of the model; mask and before: the active weights of this mask and the one before it; agents: their names; fates: a letter per agent; paces: how long they train. A mask that is not loaded yet is null.
+   * layers: of the model; mask and before: the active weights of this mask and the one before it;
+   * agents: their names; fates: a letter per agent; paces: how long they train. A mask that is not
+   * loaded yet is null.
    */
   set picture(picture) {
     this.isComplete = picture.mask !== null && picture.before !== null;
