@@ -62,21 +62,18 @@ public record KernelPolicy(double crossover, Nd4jUse nd4j) {
   }
 
   /**
-   * Whether a mask leaves a twentieth of the weights at most, and less than a million parameters.
+   * Whether a model has a twentieth of its weights at most, and less than a million parameters.
    * Such a model is meant for a small device, so memory matters more than the last bit of speed.
+   *
+   * @param active the number of its active parameters
    */
-  public static boolean isVerySparse(Mask mask) {
-    return isVerySparse(mask.layout(), mask.activeParameters());
-  }
-
-  /** Like {@link #isVerySparse(Mask)}, for any mask with this number of active parameters. */
   public static boolean isVerySparse(ParameterLayout layout, int active) {
     return active - layout.fixedSize() <= 0.05 * layout.prunableSize() && active < LARGE_PARAMETERS;
   }
 
   /** Whether ND4J may compute the steps under a mask. A very sparse model saves its 100 MB. */
   boolean allowsNd4j(Mask mask) {
-    return nd4j != Nd4jUse.WHERE_FASTER || !isVerySparse(mask);
+    return nd4j != Nd4jUse.WHERE_FASTER || !isVerySparse(mask.layout(), mask.activeParameters());
   }
 
   boolean isSparse(double density) {

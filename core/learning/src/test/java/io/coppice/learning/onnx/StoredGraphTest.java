@@ -48,7 +48,7 @@ class StoredGraphTest {
     OnnxNetwork network = OnnxNetwork.of(original);
     Mask mask = RandomMask.of(network.stack().layout(), 0.5, 1);
     float[] parameters = Weights.ofDense(mask, network.parameters()).dense();
-    ModelProto exported = network.withParameters(parameters);
+    ModelProto exported = export(network, Weights.ofDense(mask, parameters));
 
     assertThat(exported.getGraph().getInput(0).getName())
         .isEqualTo(original.getGraph().getInput(0).getName());
@@ -147,7 +147,7 @@ class StoredGraphTest {
             "The file has a fixed batch size of 1. Coppice trains with any, and exports a model"
                 + " for any.",
             "Training ignores its dropout.");
-    ModelProto exported = network.withParameters(network.parameters());
+    ModelProto exported = export(network, network.weights());
     assertThat(exported.getGraph().getNodeList())
         .extracting(NodeProto::getOpType)
         .containsExactly("Conv", "LeakyRelu", "MaxPool", "Identity", "Reshape", "Gemm", "Softmax");
@@ -214,5 +214,12 @@ class StoredGraphTest {
     Architecture cut = network.resized(units.compact(active, network.stack()).layout());
 
     assertThat(cut.layout().size()).isEqualTo(3 + 18 * 2);
+  }
+
+  private static ModelProto export(OnnxNetwork network, Weights weights) {
+    ModelProto.Builder model = network.withoutParameters().toBuilder();
+    PackedWeights.pack(
+        model, network.contents(weights), Precision.FLOAT32, /* allowsLists= */ false);
+    return model.build();
   }
 }

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
+import io.coppice.learning.onnx.PackedWeights;
+import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.planner.LocalPartners;
@@ -49,7 +51,9 @@ class KnownNetworkTest {
   /** The right graph and head, with zeros for the makers' weights. */
   private TrainingRun lookalike(Consumer<GraphProto.Builder> change) throws IOException {
     OnnxNetwork network = MobileNet.LONG.withoutWeights(MobileNet.DEFAULT_INPUT).withHead(3);
-    ModelProto.Builder file = network.withParameters(network.parameters()).toBuilder();
+    ModelProto.Builder file = network.withoutParameters().toBuilder();
+    PackedWeights.pack(
+        file, network.contents(network.weights()), Precision.FLOAT32, /* allowsLists= */ false);
     change.accept(file.getGraphBuilder());
     return privateRun(
         Files.write(directory.resolve("mobilenet.onnx"), file.build().toByteArray()), "none");
