@@ -85,7 +85,17 @@ public final class Partners {
     return run.setTrustedKeys(trusted)
         .setPrivacy(
             new Privacy(
-                partners, names(), Math.min(3, keys.size()), RANGE, null, null, false, null, 0, 0));
+                partners,
+                names(),
+                Math.min(3, keys.size()),
+                RANGE,
+                null,
+                null,
+                false,
+                null,
+                0,
+                0,
+                null));
   }
 
   /** Lets noise protect the records of a private run. */

@@ -49,12 +49,22 @@ final class CoalitionDefaults {
 
   /**
    * Lists all partners and their agents in a run with secure aggregation, unless the user has
-   * listed other agents.
+   * listed other agents. An open run only expects one agent for each partner.
    *
    * @throws UserError if too few partners have joined yet
    */
   static void choosePartners(RunDraft draft) {
     Facts.Members members = draft.facts().members().orElse(null);
+    if (members != null
+        && !draft.isPrivate()
+        && members.withData() > 0
+        && !draft.isDecided(AGENTS)) {
+      warnOfMissing(
+          draft,
+          members,
+          "The run may start without these partners, because they have not joined yet: %s.");
+      draft.choose(AGENTS, members.withData(), "one for each partner");
+    }
     if (members == null
         || !draft.isPrivate()
         || !draft.get(TRUSTED_KEYS).stream().allMatch(members.agents()::equals)
@@ -64,18 +74,13 @@ final class CoalitionDefaults {
     String missing = String.join(", ", members.missing());
     if (members.withData() < DefinitionRules.MIN_PARTNERS) {
       throw UserError.notYet(
-          "A private run needs %d partners, and %d have joined: %s.",
+          "A private run needs %d partners, and %d have joined: %s. Partners who run 'coppice agent' need --no-privacy.",
           DefinitionRules.MIN_PARTNERS,
           members.withData(),
           missing.isEmpty() ? "invite more" : "wait for " + missing);
     }
-    if (!missing.isEmpty()) {
-      draft.tell(
-          Diagnostic.warning(
-              "partners-not-joined",
-              "These partners are left out, because they have not joined yet: %s.",
-              missing));
-    }
+    warnOfMissing(
+        draft, members, "These partners are left out, because they have not joined yet: %s.");
     draft.choose(PARTNERS, members.partners(), "all who have joined");
     draft.choose(TRUSTED_KEYS, members.agents(), "one for each partner");
     if (!draft.isDecided(AGENTS)) {
@@ -85,6 +90,13 @@ final class CoalitionDefaults {
     if (!keepers(draft).containsAll(members.names())
         || members.withData() < members.names().size()) {
       chooseKeepers(draft, members.withData());
+    }
+  }
+
+  private static void warnOfMissing(RunDraft draft, Facts.Members members, String format) {
+    if (!members.missing().isEmpty()) {
+      draft.tell(
+          Diagnostic.warning("partners-not-joined", format, String.join(", ", members.missing())));
     }
   }
 

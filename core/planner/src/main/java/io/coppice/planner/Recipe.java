@@ -21,6 +21,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.fedavg.TableFedAvg;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.ServerOptimiser;
 import io.coppice.schemas.TrainingRun;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -55,7 +56,11 @@ public final class Recipe {
     OTHER_NETWORK,
     LARGE_BATCH,
     FEW_STEPS,
-    LONG_TRAINING
+    LONG_TRAINING,
+    /** The server carries more of the earlier updates into each round. */
+    MOMENTUM,
+    /** A numeric column has unusually many bins, each with its own weights. */
+    FINE_BINS
   }
 
   private Recipe() {}
@@ -91,6 +96,17 @@ public final class Recipe {
     if (!keys.isEmpty()) {
       risks.addAll(TrainingDefaults.risks(run));
     }
+    if (keys.contains(RAMPS)) {
+      risks.add(Risk.FINE_BINS);
+    }
+    TrainingRun definition = run.definition();
+    if (keys.contains(Settings.SERVER_OPTIMISER.key())
+        ? definition.getTraining().getServerOptimiser() != ServerOptimiser.PLAIN
+        : keys.contains(Settings.SERVER_MOMENTUM.key())
+            && definition.getTraining().getServerMomentum()
+                > Defaults.of(Settings.SERVER_MOMENTUM, definition)) {
+      risks.add(Risk.MOMENTUM);
+    }
     return risks;
   }
 
@@ -111,6 +127,19 @@ public final class Recipe {
         .findAny()
         .map(setting -> usual(run, setting, choices).text())
         .orElse("fewer"); // for RAMPS, which is not a setting
+  }
+
+  /**
+   * Says in a few words what a deviating setting is, such as {@code Samples per step}.
+   *
+   * @param key one of {@link #deviations}
+   */
+  public static String meaning(String key) {
+    return Settings.STORED.stream()
+        .filter(setting -> setting.key().equals(key))
+        .findAny()
+        .map(setting -> setting.about().split("[;:.] | \\(|, such as ", 2)[0])
+        .orElse("Most bins into which a numeric column is divided");
   }
 
   /** Returns each deviation as a text for the owner, such as {@code training.batch 5000}. */

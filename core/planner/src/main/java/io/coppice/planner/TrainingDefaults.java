@@ -315,8 +315,11 @@ public final class TrainingDefaults {
   static Usual usual(TrainingPlan run, Setting<?> setting) {
     TrainingRun definition = run.definition();
     Usual fallback = Usual.byDefault(setting, definition);
-    if (suitsLongRounds(definition) && setting.equals(ROUNDS)) {
-      return Usual.atMost(Settings.DEFAULT_ROUNDS, definition.getRounds());
+    boolean areImages = run.dataKind() == DataKind.IMAGES;
+    if (setting.equals(ROUNDS)) { // the operator could end a longer run early anyway
+      return Usual.atMost(
+          areImages || suitsLongRounds(definition) ? Settings.DEFAULT_ROUNDS : DEFAULT_ROUNDS,
+          definition.getRounds());
     }
     if (suitsLongRounds(definition) && setting.equals(LOCAL_STEPS)) {
       return new Usual(
@@ -326,7 +329,6 @@ public final class TrainingDefaults {
     LocalTraining training = definition.getTraining();
     List<Integer> input = definition.getArchitecture().getInputShape();
     String network = definition.getArchitecture().getNetwork();
-    boolean areImages = run.dataKind() == DataKind.IMAGES;
     boolean isTable = run.dataKind() == DataKind.TABLE;
     // The MLP is the default only for images too small for LeNet-5. A malicious run could resize
     // photos to a thin strip to pass it off as the default.
@@ -338,8 +340,6 @@ public final class TrainingDefaults {
     int mostSteps = MAX_STEPS_PER_EPOCH * (isTable ? 2 : 1);
     Map<Setting<?>, Usual> chosen =
         Map.of(
-            ROUNDS,
-            Usual.oneOf(List.of(SHORT_RUN, DEFAULT_ROUNDS), definition.getRounds()),
             BATCH,
             Usual.oneOf(BATCH_SIZES.values(), training.getBatchSize()),
             LOCAL_STEPS,

@@ -191,7 +191,7 @@ public final class RunStarter {
       if (!options.ifAbsent() || !exists(given)) {
         checkCosts(plan.named(id)); // before the statistics spend any privacy budget
       }
-      TableHistograms.Result found = ask(plan.statistics().get(), id);
+      TableHistograms.Result found = ask(plan.statistics().get(), plan.named(id));
       if (schema.isPresent() && RunDefinition.hasDifferentialPrivacy(plan.definition())) {
         checkSchema(found.contradictions(), id);
       }
@@ -395,12 +395,13 @@ public final class RunStarter {
     return new Facts.Data(own, proposal.spec());
   }
 
-  /** Runs the statistics before the training run with an id, and waits for them. */
-  private TableHistograms.Result ask(TrainingRun wanted, String id)
+  /** Runs the statistics before a training run, and waits for them. */
+  private TableHistograms.Result ask(TrainingRun wanted, TrainingRun planned)
       throws IOException, InterruptedException {
     cluster.createTopics(sizing);
     StatisticsRun statistics = new StatisticsRun(EventLog.of(cluster.config()), out);
-    TableHistograms.Result found = statistics.before(id, TrainingRun.newBuilder(wanted), lostIds());
+    TableHistograms.Result found =
+        statistics.before(planned, TrainingRun.newBuilder(wanted), lostIds());
     tellAboutData(found.proposal().notes());
     return found;
   }

@@ -35,12 +35,13 @@ record StatisticsRun(EventLog log, PrintWriter out) {
   /**
    * The statistics for a training run. A repeated command finds those that it has started.
    *
+   * @param planned the training run, as far as it can be planned without the statistics
    * @param lost ids that partners refuse
    * @throws UserError if there are none, and will be none
    */
-  TableHistograms.Result before(String training, TrainingRun.Builder wanted, Set<String> lost)
+  TableHistograms.Result before(TrainingRun planned, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
-    TrainingPlan run = findOrDefine(training, wanted, lost);
+    TrainingPlan run = findOrDefine(planned, wanted, lost);
     String agents = await(run);
     TableHistograms.Result found = VerifiedStatistics.histograms(log, run);
     out.printf(
@@ -49,8 +50,10 @@ record StatisticsRun(EventLog log, PrintWriter out) {
     return found;
   }
 
-  private TrainingPlan findOrDefine(String training, TrainingRun.Builder wanted, Set<String> lost)
+  private TrainingPlan findOrDefine(
+      TrainingRun planned, TrainingRun.Builder wanted, Set<String> lost)
       throws InterruptedException {
+    String training = planned.getRunId();
     List<RunDefinition> all = log.runs();
     Set<String> ids = all.stream().map(RunDefinition::id).collect(Collectors.toSet());
     for (TrainingPlan run : TrainingPlans.among(all).reversed()) {
@@ -60,7 +63,7 @@ record StatisticsRun(EventLog log, PrintWriter out) {
               .setRunId(run.id())
               .setCreatedAt(run.definition().getCreatedAt())
               .build()
-              .equals(run.definition())
+              .equals(withoutAnnouncement(run))
           && log.state(run).lastRound() == run.lastRound()) {
         return run;
       }
@@ -74,7 +77,17 @@ record StatisticsRun(EventLog log, PrintWriter out) {
     for (int attempt = 2; ids.contains(id) || lost.contains(id); attempt++) {
       id = Histograms.idBefore(training) + "-" + attempt;
     }
-    return TrainingPlans.define(log, wanted.setRunId(id).setCreatedAt(Instant.now()).build());
+    TrainingRun statistics = wanted.setRunId(id).setCreatedAt(Instant.now()).build();
+    return TrainingPlans.define(log, TrainingPlans.announcing(log, statistics, planned));
+  }
+
+  /** Statistics are reused for other settings, because repeating them would weaken their noise. */
+  private static TrainingRun withoutAnnouncement(TrainingPlan run) {
+    TrainingRun copy = TrainingRun.newBuilder(run.definition()).build();
+    if (run.isPrivate()) {
+      copy.getPrivacy().setAnnouncement(null);
+    }
+    return copy;
   }
 
   /** Returns who has contributed, such as "3 agents". */

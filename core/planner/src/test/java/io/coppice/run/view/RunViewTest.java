@@ -201,7 +201,8 @@ class RunViewTest {
         Definitions.run("run")
             .setCreatedAt(Instant.now())
             .setTrustedKeys(keys)
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0));
+            .setPrivacy(
+                new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0, null));
     definition.getParticipation().setExpectedAgents(5);
     definition.getParticipation().setQuorum(3);
     TrainingPlan run = TrainingPlan.of(definition.build(), 42);

@@ -1,5 +1,6 @@
 package io.coppice.run.settings;
 
+import io.coppice.common.Buffers;
 import io.coppice.common.Failures;
 import io.coppice.common.PlainText;
 import io.coppice.common.user.UserError;
@@ -8,11 +9,14 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.Problem;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
+import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import org.apache.kafka.common.errors.SerializationException;
 
 /**
  * Finds the runs of a log that this version of Coppice can take part in. The protocol accepts more,
@@ -24,8 +28,12 @@ public final class TrainingPlans {
 
   /** Why agents, keepers and audit refuse a definition, in one sentence; empty if they do not. */
   public static Optional<String> fault(RunDefinition run) {
+    return fault(run.definition());
+  }
+
+  private static Optional<String> fault(TrainingRun definition) {
     try {
-      return DefinitionValidator.fault(run.definition()).map(PlainText::line);
+      return DefinitionValidator.fault(definition).map(PlainText::line);
     } catch (RuntimeException | StackOverflowError e) {
       // The checks use neither disk nor network, so the definition has caused the failure.
       return Optional.of(PlainText.line("Its check has failed with " + e + "."));
@@ -71,6 +79,37 @@ public final class TrainingPlans {
     return runId.isPresent()
         ? log.find(runId).flatMap(TrainingPlans::of)
         : all(log).reversed().stream().findFirst();
+  }
+
+  /**
+   * Returns a copy of a statistics run that announces the training after it, if that is private and
+   * has no noise. Owners can then accept both runs at once.
+   */
+  public static TrainingRun announcing(EventLog log, TrainingRun statistics, TrainingRun planned) {
+    TrainingRun copy = TrainingRun.newBuilder(statistics).build();
+    if (TrainingPlan.of(statistics, 0).preparesNoiselessTraining()) {
+      byte[] bytes =
+          log.serdes()
+              .runs
+              .serialize(log.cluster().name(Topic.RUNS), TrainingPlan.withUpdateRules(planned));
+      copy.getPrivacy().setAnnouncement(ByteBuffer.wrap(bytes));
+    }
+    return copy;
+  }
+
+  /**
+   * The training that a private run announces; empty if it announces none, or an invalid one. It is
+   * only the operator's word.
+   */
+  public static Optional<TrainingPlan> announcedBy(EventLog log, TrainingPlan run) {
+    try {
+      return Optional.ofNullable(run.definition().getPrivacy().getAnnouncement())
+          .map(bytes -> log.serdes().runs.deserialize(Topic.RUNS.suffix(), Buffers.toArray(bytes)))
+          .filter(planned -> fault(planned).isEmpty())
+          .map(planned -> TrainingPlan.of(planned, 0));
+    } catch (SerializationException e) {
+      return Optional.empty();
+    }
   }
 
   /** Writes the definition of a run whose initial weights follow from its seed to the log. */
