@@ -72,7 +72,8 @@ def join(
         run_config: For a ClientApp, values that differ from those in its pyproject.toml.
         node_config: For a ClientApp, such as {"partition-id": 0, "num-partitions": 3}.
         run: The id of the run whose weights you want.
-        open_runs: Also takes part in runs that are not private. There, everybody can read your updates.
+        open_runs: Also takes part in runs that are not private. There, everybody can read your updates. Never use
+            the same data in open and private runs, because that can expose the other partners, too.
         max_epsilon: How much all runs with differential privacy together may reveal about one sample, such as 8 or
             "none". With "8 always", you also stay away from runs without noise. Later starts remember it. By default,
             you are asked.

@@ -15,7 +15,8 @@ from functools import partial
 
 import matplotlib.pyplot as plt
 
-from harness import DIGITS, EVALUATED, OURS, PARTNERS, Trial, cached, start_coalition
+from harness import DIGITS, EVALUATED, OURS, PARTNERS, Trial, cached, start_host
+from meters import ThinLink
 
 FAST, SLOW = 10e6, 64e3  # bits per second
 EVERY = 25  # rounds between two decisions
@@ -33,11 +34,11 @@ def printed_json(trial, *command):
 def train(trial, cost):
     """Returns the figures of each round."""
     own = [trial.digits_of(name) for name in PARTNERS]
-    _, partners, links = start_coalition(trial, OURS, own, DIGITS, FAST)
-    for name, data, partner in zip(PARTNERS, own, partners, strict=True):
-        partner.process.kill()  # it has made the keys, but would refuse an open run
-        access = ["--command-config", f"{name}/relay.properties", "--key-file", f"{name}/partner.pem"]
-        trial.start(OURS, "agent", "--id", f"{name}-agent", "--data", data, "--http-port", 0, *access)
+    _, port = start_host(trial, OURS, DIGITS)
+    links = [trial.enter_context(ThinLink(port, FAST)) for _ in PARTNERS]
+    for name, data, link in zip(PARTNERS, own, links, strict=True):
+        proxy = {"HTTPS_PROXY": f"http://{link.address}", "NO_PROXY": "", "no_proxy": ""}
+        trial.start(OURS, "agent", f"{name}.invitation", "--data", data, "--http-port", 0, **proxy)
     settings = f"--no-privacy --agents 3 --model lenet5 --pruning prunefl --rounds {ROUNDS}"
     settings += f" --seed {trial.seed} --set cost={cost}"
     run = trial.start(OURS, "run", "start", "--watch", *settings.split())

@@ -40,15 +40,21 @@ class Trial(contextlib.ExitStack):
         return copy
 
 
+def start_host(trial, coppice, test, environment=None):
+    """Starts a host with the 'test' data, and invites the partners. Returns the host and its port."""
+    port = free_port()
+    host = trial.start(coppice, "host", f"127.0.0.1:{port}", "--test-data", test, **environment or {})
+    host.wait_for("Ctrl-C ends it")
+    trial.start(coppice, "invite", *PARTNERS).finish()
+    return host, port
+
+
 def start_coalition(trial, coppice, own, test, bits_per_second=None, host_environment=None, partner_environment=None):
     """Starts a host with the 'test' data, and one partner for each of the data in 'own'. Waits until all are ready.
 
     Returns the host, the partners and their links. Without 'bits_per_second' there are no links.
     """
-    port = free_port()
-    host = trial.start(coppice, "host", f"127.0.0.1:{port}", "--test-data", test, **host_environment or {})
-    host.wait_for("Ctrl-C ends it")
-    trial.start(coppice, "invite", *PARTNERS).finish()
+    host, port = start_host(trial, coppice, test, host_environment)
     partners, links = [], []
     for name, data in zip(PARTNERS, own, strict=True):
         options = ["--data", data, "--max-epsilon", "none"]

@@ -2,32 +2,25 @@ package io.coppice.agent;
 
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.DefinitionOption;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerData;
 import io.coppice.consent.PartnerHome;
-import io.coppice.consent.PrivacyBudget;
-import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
-import io.coppice.consent.SchemaStore;
 import io.coppice.consent.Terms;
-import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.AgentData;
-import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.PeriodicTasks;
 import io.coppice.service.Program;
 import io.coppice.service.Service;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -35,60 +28,30 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/** {@code coppice agent}. */
+/** {@code coppice agent}: trains in open runs, on a cluster or through a host. */
 @Command(name = "agent", mixinStandardHelpOptions = true, sortOptions = false)
 public final class AgentProgram extends Program {
 
   private static final Logger LOG = LoggerFactory.getLogger(AgentProgram.class);
 
-  private static final String PROTECTIONS = "--partners, --keepers and --max-epsilon always";
+  /** The options with which an agent used to refuse open runs. */
+  private static final List<String> FORMER_PROTECTIONS =
+      List.of("PRIVACY", "PARTNERS", "KEEPERS", "MAX_EPSILON", "DEFINITION");
+
+  @Parameters(index = "0", arity = "0..1", paramLabel = "INVITATION")
+  private Path invitationFile;
 
   @Mixin private DeviceData data;
 
-  @Option(names = "--id", paramLabel = "NAME", defaultValue = "agent-0")
+  @Option(names = "--id", paramLabel = "NAME")
   private String id;
 
   @Option(names = "--run", paramLabel = "RUN[,RUN ...]", split = " *, *", hideParamSyntax = true)
   private List<String> runs = List.of();
 
   @Mixin private KeyOptions key;
-
-  @Mixin private DefinitionOption consent;
-
-  @Option(names = "--samples", paramLabel = "N", defaultValue = "" + DisclosureLimits.MIN_SAMPLES)
-  private int samples;
-
-  /** What an agent can demand of runs. */
-  private enum Demand {
-    any,
-    required
-  }
-
-  @Option(names = "--privacy", paramLabel = "any|required")
-  private Demand privacy;
-
-  @Option(names = "--partners", paramLabel = "FILE")
-  private Path partners;
-
-  @Option(
-      names = "--keepers",
-      paramLabel = "NAME[,NAME ...]",
-      split = " *, *",
-      hideParamSyntax = true)
-  private List<String> keepers = List.of();
-
-  @Option(names = "--quorum", paramLabel = "N")
-  private int quorum = QuorumConsent.ALL;
-
-  @Option(names = "--max-epsilon", paramLabel = "LIMIT")
-  private String maxEpsilon;
-
-  @Option(names = "--any-settings")
-  private boolean allowsAnySettings;
-
-  @Option(names = "--budget", paramLabel = "FILE")
-  private Path budget;
 
   @Option(names = "--directory", paramLabel = "DIR")
   private Path directory;
@@ -98,30 +61,59 @@ public final class AgentProgram extends Program {
 
   @Mixin private ThreadsOption threads;
 
+  private final Terms terms;
+  private final PeriodicTasks tasks = new PeriodicTasks(LOG::warn);
   private Optional<AgentSlot> slot = Optional.empty();
+  private Optional<InvitedAgent> invited = Optional.empty();
   private AgentIdentity identity;
   private PartnerData own;
   private long consideredVersion;
-  private final PeriodicTasks tasks = new PeriodicTasks(LOG::warn);
+
+  public AgentProgram() {
+    this(Terms.OPEN);
+  }
+
+  /** Creates the command with other terms, for tests and benchmarks of private runs. */
+  public AgentProgram(Terms terms) {
+    this.terms = terms;
+  }
 
   @Override
   protected void prepare(ClusterOptions cluster) {
     threads.apply();
-    LogKeys.checkGivenName("--id", id);
-    slot = Optional.ofNullable(slots).map(this::takeSlot);
-    String name = slot.map(taken -> id + "-" + taken.name()).orElse(id);
-    cluster.forAgent(name);
-    Terms terms = terms();
-    AgentKey signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
+    refuseFormerProtections();
     runs.forEach(run -> LogKeys.checkGivenName("--run", run));
-    Path spent =
-        budget != null ? budget : Path.of(signing.file().orElse(Path.of(name)) + ".budget");
-    // No private run can name a key that ends with the process, so there is nothing to remember.
-    Optional<PartnerHome> home = signing.file().flatMap(file -> home(name, file, spent, terms));
-    identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home, Optional.of(spent)));
-    Optional<SchemaStore> schema =
-        terms.allowsOpenRuns() ? Optional.empty() : home.map(SchemaStore::new);
-    Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number), schema);
+    String name;
+    AgentKey signing;
+    Optional<PartnerHome> home;
+    if (invitationFile != null) {
+      if (id != null || slots != null || key.isGiven() || !cluster.given().isEmpty()) {
+        throw UserError.badInput(
+            "An invitation gives the agent its name, key and cluster: leave out --id, --key-file, --slots and the cluster's options.");
+      }
+      invited = Optional.of(new InvitedAgent(invitationFile, Optional.ofNullable(directory)));
+      home = invited.map(InvitedAgent::home);
+      name = Voucher.agentOf(home.get().partner());
+      signing = AgentKey.in(home.get().keyFile());
+      cluster.useRelay(invited.get().cluster());
+    } else {
+      String given = Objects.requireNonNullElse(id, "agent-0");
+      LogKeys.checkGivenName("--id", given);
+      slot = Optional.ofNullable(slots).map(this::takeSlot);
+      name = slot.map(taken -> given + "-" + taken.name()).orElse(given);
+      cluster.forAgent(name);
+      if (cluster.isRelayed()) {
+        throw UserError.badInput(
+            "%s is a relay: name your invitation instead, as in 'coppice agent lab.invitation'.",
+            cluster.brokers());
+      }
+      signing = key.read(name, slot.map(taken -> taken.directory().resolve("key.pem")));
+      home = signing.file().flatMap(file -> home(name, file));
+    }
+    LOG.warn(
+        "This agent takes part in open runs. The operator and all partners can read its updates, which can reveal your samples, rare values included.");
+    identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home));
+    Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
     if (home.isPresent()) {
       own = new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));
     } else {
@@ -130,49 +122,36 @@ public final class AgentProgram extends Program {
     }
   }
 
-  Terms terms() {
-    UserError.checkAtLeast("--quorum", quorum, DefinitionRules.MIN_PARTNERS);
-    Optional<String> definition = consent.read();
-    PrivacyBudget.Limit limit =
-        UserError.reading(
-            "--max-epsilon",
-            () -> PrivacyBudget.Limit.parse(maxEpsilon == null ? "8" : maxEpsilon));
-    boolean isImplied = partners != null || !keepers.isEmpty() || limit.always();
-    if (isImplied && privacy == Demand.any) {
-      throw UserError.badInput(
-          "%s cannot protect you in open runs: leave out --privacy any.", PROTECTIONS);
+  /** An unknown option is an error, but an unknown variable would silently expose the updates. */
+  private static void refuseFormerProtections() {
+    for (String option : FORMER_PROTECTIONS) {
+      if (!System.getenv().getOrDefault("COPPICE_AGENT_" + option, "").isBlank()) {
+        throw UserError.badInput(
+            "COPPICE_AGENT_%s is set, but 'coppice agent' takes part only in open runs: use 'coppice join' for private ones.",
+            option);
+      }
     }
-    boolean isRequired = isImplied || privacy == Demand.required;
-    boolean isCareful = isRequired || (maxEpsilon != null && limit.isFinite());
-    return new Terms(
-        isRequired ? peers() : new Terms.Anybody(quorum),
-        !isRequired,
-        Terms.Weights.VERIFIED,
-        allowsAnySettings,
-        definition,
-        Math.max(samples, DisclosureLimits.MIN_SAMPLES),
-        Optional.of(limit),
-        isCareful && definition.isEmpty() ? Optional.of(runs) : Optional.empty());
   }
 
   /**
-   * Creates the directory in which the agent remembers consent and data. Returns empty if the
-   * default directory is not writable and the agent accepts open runs. Any other unwritable
-   * directory is an error.
+   * Creates the directory in which the agent remembers the runs that it has seen. Returns empty if
+   * the default directory is not writable. Any other unwritable directory is an error.
    */
-  private Optional<PartnerHome> home(String name, Path keyFile, Path spent, Terms terms) {
+  private Optional<PartnerHome> home(String name, Path keyFile) {
     Path defaultDirectory =
         slot.map(taken -> taken.directory().resolve("memory"))
-            .orElse(spent.resolveSibling(name + ".memory"));
+            .orElse(keyFile.resolveSibling(name + ".memory"));
     PartnerHome home =
         new PartnerHome(name, directory != null ? directory : defaultDirectory, keyFile);
+    InvitedAgent.refuseDirectoryOfJoin(home.directory());
+    InvitedAgent.refuseDirectoryOfJoin(keyFile.toAbsolutePath().getParent());
     if (home.directory().toFile().mkdirs() || Files.isWritable(home.directory())) {
       return Optional.of(home);
     }
     String problem =
         home.directory()
-            + " cannot be written, so this agent cannot notice changed data or a rolled back log; make it writable, because it remembers your answers.";
-    if (!terms.allowsOpenRuns() || directory != null) {
+            + " cannot be written, so this agent cannot notice changed data or a rolled back log.";
+    if (directory != null) {
       throw UserError.badInput("%s", problem);
     }
     LOG.warn(problem);
@@ -189,7 +168,7 @@ public final class AgentProgram extends Program {
                           "--slots: All %d slots in %s are taken; stop an agent, or set a"
                               + " higher --partition-count.",
                           data.partitionCount(), directory));
-      LOG.info("agent {}-{} has slot {} in {}", id, taken.name(), taken.number(), directory);
+      LOG.info("this agent has slot {} in {}", taken.number(), directory);
       return taken;
     } catch (IOException e) {
       throw UserError.failed(
@@ -197,23 +176,16 @@ public final class AgentProgram extends Program {
     }
   }
 
-  private Terms.Peers peers() {
+  @Override
+  protected void checkTopics(ClusterOptions at) throws InterruptedException {
+    invited.ifPresent(InvitedAgent::redeem);
+    super.checkTopics(at);
+  }
 
-    if (runs.isEmpty() || partners == null) {
-      throw UserError.badInput(
-          "%s needs --run and --partners: otherwise the operator would choose the run and its partners.",
-          privacy == null
-              ? PROTECTIONS + " imply --privacy required, which"
-              : "--privacy required");
-    }
-    Map<String, ByteBuffer> known =
-        UserError.reading("--partners", () -> TrustedKeysFile.readKeys(partners));
-    for (String keeper : keepers) {
-      if (!known.containsKey(keeper)) {
-        throw UserError.badInput("--keepers names %s, who is not in %s.", keeper, partners);
-      }
-    }
-    return Terms.Listed.of(known, quorum, keepers);
+  /** An invited organisation expects to open no port. */
+  @Override
+  protected String defaultHttpHost() {
+    return invited.isPresent() ? "127.0.0.1" : super.defaultHttpHost();
   }
 
   @Override
@@ -246,5 +218,6 @@ public final class AgentProgram extends Program {
   @Override
   protected void release() {
     tasks.close();
+    invited.ifPresent(InvitedAgent::close);
   }
 }

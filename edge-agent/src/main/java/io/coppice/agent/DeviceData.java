@@ -2,7 +2,6 @@ package io.coppice.agent;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.UserError;
-import io.coppice.consent.SchemaStore;
 import io.coppice.data.Dataset;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.partition.Partitioner;
@@ -14,7 +13,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Optional;
-import java.util.function.Supplier;
 import picocli.CommandLine.Option;
 
 /** The options for the device's data, and the data that they name. */
@@ -50,17 +48,14 @@ final class DeviceData {
    * Reads the data, takes the agent's part, and sets aside the hold-out.
    *
    * @param slot the number of the agent's slot, if it has one
-   * @param schema keeps the table's schema; empty to guess the schema at each reading
    * @throws UserError if an option is wrong
    */
-  AgentData read(Optional<Integer> slot, Optional<SchemaStore> schema) {
+  AgentData read(Optional<Integer> slot) {
     if (!(holdOut >= 0 && holdOut < 1)) {
       throw UserError.badInput("--hold-out is " + holdOut + "; it must be at least 0 and below 1.");
     }
     int part = slot.orElse(index);
-    Supplier<Dataset> reader =
-        () -> schema.isPresent() ? schema.get().readAgreed(data) : Datasets.open(data, Split.TRAIN);
-    Dataset all = UserError.reading("--data", reader);
+    Dataset all = UserError.reading("--data", () -> Datasets.open(data, Split.TRAIN));
     return holdOut(partition == null ? all : part(all, part), part);
   }
 

@@ -274,7 +274,9 @@ public final class EdgeAgent extends RestartingWorker.Work {
     if (state.isOver() || !isOwnName) {
       return;
     }
-    if (run.isPrivate() && run.leastPartners(state.closedRounds()) >= run.partners().size()) {
+    if (run.isPrivate()
+        && reason != AbsenceReason.UNANSWERED
+        && run.leastPartners(state.closedRounds()) >= run.partners().size()) {
       waiting =
           "The other partners wait for you: run %s cannot continue until you take part."
               .formatted(run.id());

@@ -16,6 +16,10 @@ final class KeyOptions {
   @Option(names = "--key-file", paramLabel = "FILE")
   private String file;
 
+  boolean isGiven() {
+    return file != null;
+  }
+
   /**
    * Reads the key. A missing file is created.
    *

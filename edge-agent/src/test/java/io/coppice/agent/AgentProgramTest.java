@@ -1,63 +1,53 @@
 package io.coppice.agent;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
-import io.coppice.consent.QuorumConsent;
-import io.coppice.consent.Terms;
+import io.coppice.consent.PartnerHome;
+import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.Signatures;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.time.LocalDate;
+import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 
-/** No option that protects an agent may stay without effect. */
+/** An agent must never act for a partner that has joined for private runs. */
 class AgentProgramTest {
 
-  private Path list;
+  @TempDir private Path directory;
 
   @BeforeEach
-  void listOnePartner(@TempDir Path directory) throws IOException {
-    list =
-        Files.writeString(
-            directory.resolve("partners.txt"),
-            TrustedKeysFile.line("east", Signatures.newKeyPair().getPublic()));
-  }
-
-  private Terms terms(String options) {
-    String[] words = ("--data=a.csv " + options).replace("LIST", list.toString()).split(" (?=--)");
-    return CommandLine.populateCommand(new AgentProgram(), words).terms();
-  }
-
-  @Test
-  void aListOfPartnersRulesOutOpenRunsAndStrangers() {
-    Terms terms = terms("--run=r --partners=LIST --keepers=east");
-    assertThat(terms.allowsOpenRuns()).isFalse();
-    assertThat(terms.peers())
-        .isEqualTo(
-            Terms.Listed.of(TrustedKeysFile.readKeys(list), QuorumConsent.ALL, List.of("east")));
-    assertThat(terms("--max-epsilon=8").allowsOpenRuns()).isTrue();
+  void join() throws IOException {
+    Invitation invitation =
+        new Invitation(
+            "https://localhost:1",
+            "a",
+            Signatures.newKeyPair().getPrivate(),
+            LocalDate.MAX,
+            Optional.empty());
+    invitation.write(directory.resolve("a.invitation"));
+    PartnerHome home = new PartnerHome("a", Files.createDirectory(directory.resolve("a")));
+    var _ = home.key();
+    home.write(PartnerHome.PROPERTIES, home.member(invitation, Optional.empty()).lines());
   }
 
   @ParameterizedTest
   @CsvSource({
-    "--run=r --partners=no-such-file.txt, no-such-file.txt",
-    "--keepers=east, needs --run and --partners",
-    "--max-epsilon=8 always, needs --run and --partners",
-    "--run=r --partners=LIST --keepers=nobody, nobody",
-    "--run=r --partners=LIST --privacy=any, --privacy any"
+    "@/a.invitation --directory=@/a, belongs to 'coppice join'",
+    "--key-file=@/other.pem --directory=@/a, belongs to 'coppice join'",
+    "--key-file=@/a/partner.pem --directory=@/other, belongs to 'coppice join'",
+    "--command-config=@/a/relay.properties, name your invitation instead",
+    "@/a.invitation --key-file=@/a/partner.pem, leave out"
   })
-  void anOptionThatCannotWorkIsAnError(String options, String message) {
-    assertThatThrownBy(() -> terms(options))
-        .isInstanceOf(UserError.class)
-        .hasMessageContaining(message);
+  void theDirectoryAndTheKeyOfJoinAreRefused(String options, String message) {
+    String[] words = options.replace("@", directory.toString()).split(" ");
+    AgentProgram agent = CommandLine.populateCommand(new AgentProgram(), words);
+    assertThatThrownBy(agent::call).isInstanceOf(UserError.class).hasMessageContaining(message);
   }
 }

@@ -33,7 +33,7 @@ class DeviceDataTest {
       arguments.addAll(List.of("--partition-count", "60"));
     }
     return CommandLine.populateCommand(new DeviceData(), arguments.toArray(String[]::new))
-        .read(Optional.of(part), Optional.empty());
+        .read(Optional.of(part));
   }
 
   @Test
@@ -64,7 +64,7 @@ class DeviceDataTest {
         directory.resolve("a.csv"), Stream.concat(Stream.of("patient,x,label"), rows).toList());
     AgentData data =
         CommandLine.populateCommand(new DeviceData(), "--data=" + directory, "--hold-out=0.2")
-            .read(Optional.empty(), Optional.empty());
+            .read(Optional.empty());
     assertThat(data.train().people()).isEqualTo(16);
     assertThat(data.holdOut().orElseThrow().people()).isEqualTo(4);
   }

@@ -180,8 +180,8 @@ final class Workers {
   }
 
   private Work keeper(String name, EventLog events) {
-    Terms terms = Terms.TRIAL.with(Terms.Listed.of(partners.known(), 3, List.of()));
-    var identity = new KeeperIdentity(name, partners.key(name), ConsentPolicy.of(terms));
+
+    var identity = new KeeperIdentity(name, partners.key(name), ConsentPolicy.of(Terms.TRIAL));
     return KeeperWork.of(
         events,
         run,

@@ -23,7 +23,6 @@ import io.coppice.console.serve.ServeCommand;
 import io.coppice.console.serve.WorkloadCommand;
 import io.coppice.console.tail.TailCommand;
 import io.coppice.engine.Nd4jSupport;
-import io.coppice.keeper.KeeperProgram;
 import io.coppice.pruning.service.PruningProgram;
 import io.coppice.relay.RelayProgram;
 import java.io.PrintWriter;
@@ -202,7 +201,6 @@ public final class Coppice implements Callable<Integer> {
                 WorkloadCommand.class,
                 PruningProgram.class,
                 AgentProgram.class,
-                KeeperProgram.class,
                 RelayProgram.class,
                 BrokerCommand.class,
                 RegistryCommand.class,

@@ -5,6 +5,8 @@ import static io.coppice.console.data.SnapshotOptions.isTopic;
 import io.coppice.agent.ThreadsOption;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerList;
+import io.coppice.consent.PartnerSets;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.data.SnapshotOptions;
@@ -13,7 +15,6 @@ import io.coppice.console.join.ProgressDisplay;
 import io.coppice.engine.Cores;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
-import io.coppice.partner.Question;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.relay.Invitation;
@@ -27,8 +28,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -76,6 +75,22 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--quorum", paramLabel = "N|all")
   private String quorum;
 
+  @Option(names = "--no-people")
+  private boolean confirmsNoPeople;
+
+  @Option(names = "--partners", paramLabel = "FILE")
+  private Path partnerList;
+
+  @Option(names = "--write-partners", paramLabel = "FILE")
+  private Path newList;
+
+  @Option(
+      names = "--keepers",
+      paramLabel = "NAME[,NAME ...]",
+      split = " *, *",
+      hideParamSyntax = true)
+  private List<String> keepers;
+
   @Option(names = "--share", paramLabel = "DIR")
   private Path shared;
 
@@ -87,9 +102,6 @@ final class JoinCommand extends Subcommand {
 
   @Option(names = "--remove-service")
   private boolean removesService;
-
-  /** Held while a question is open, so that no progress is drawn over the owner's answer. */
-  private final Lock screen = new ReentrantLock();
 
   private final Reader in;
   private final Path workingDirectory;
@@ -106,6 +118,10 @@ final class JoinCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     threads.apply();
+    if (keepers != null && newList == null) {
+      throw UserError.badInput(
+          "--keepers names the keepers in a new list, so it needs --write-partners.");
+    }
     Path file = invitationFile != null ? invitationFile : onlyInvitation();
     Invitation invitation = Invitation.read(file);
     PartnerHome home =
@@ -136,10 +152,17 @@ final class JoinCommand extends Subcommand {
           "If the others continue without you, comparing the sums can reveal averages of your data.");
       return;
     }
-    TerminalApprover approver = new TerminalApprover(in, out);
+    // Nobody watches a device with a list, and an open question would hold back its output.
+    boolean isUnattended = givenList().isPresent() && newList == null && !home.isInUse();
+    TerminalApprover approver = new TerminalApprover(isUnattended ? Reader.nullReader() : in, out);
     PartnerNode.Builder partner =
         configure(PartnerNode.builder(file, home.directory()))
-            .approver(question -> ask(approver, question));
+            .approver(approver)
+            .listener(event -> approver.whenAnswered(() -> print(event)));
+    if (newList != null) {
+      writePartners(partner);
+      return;
+    }
     if (shared != null) {
       share(new ModelStore(home), approver);
     }
@@ -162,8 +185,29 @@ final class JoinCommand extends Subcommand {
           "The service is running, and starts at boot. %s shows what it does.%n",
           service.install());
     } else {
-      untilStopped(partner.start());
+      untilStopped(partner.start(), approver);
     }
+  }
+
+  private Optional<Path> givenList() {
+    return Optional.ofNullable(partnerList)
+        .filter(file -> !file.equals(Path.of("none")))
+        .map(workingDirectory::resolve);
+  }
+
+  private void writePartners(PartnerNode.Builder partner) throws IOException {
+    Path file = workingDirectory.resolve(newList);
+    UserError.checkWritable("--write-partners", file);
+    PartnerList list = partner.writePartners(file, Optional.ofNullable(keepers));
+    out.printf("%s lists the keys of %s.%n", newList, PartnerSets.names(list.members()));
+    out.println(
+        list.keepers().isEmpty()
+            ? "It names no keepers, so a device without its own keeper still asks. --keepers names some."
+            : "A device without its own keeper will rely on %s. Together they can read its updates, and each can steer the model."
+                .formatted(String.join(", ", list.keepers())));
+    out.printf(
+        "Copy it to each device yourself, never through the operator. Start the devices with --partners %s.%n",
+        newList.getFileName());
   }
 
   private void offerDeletion(ModelStore store) throws IOException {
@@ -204,16 +248,10 @@ final class JoinCommand extends Subcommand {
     if (maxEpsilon != null) {
       UserError.reading("--max-epsilon", () -> partner.maxEpsilon(maxEpsilon));
     }
-    return partner.listener(this::print);
-  }
-
-  private Optional<Boolean> ask(TerminalApprover approver, Question question) {
-    screen.lock();
-    try {
-      return approver.approve(question);
-    } finally {
-      screen.unlock();
+    if (partnerList != null) {
+      partner.partners(givenList());
     }
+    return confirmsNoPeople ? partner.confirmNoPeople() : partner;
   }
 
   private void print(PartnerEvent event) {
@@ -222,21 +260,18 @@ final class JoinCommand extends Subcommand {
     }
   }
 
-  private void untilStopped(PartnerNode node) throws InterruptedException {
+  private void untilStopped(PartnerNode node, TerminalApprover approver)
+      throws InterruptedException {
     try (StopSignal stop = new StopSignal();
         node) {
-      out.printf(
-          "%nReady. Leave this running to take part in runs; Ctrl-C ends it. The same command resumes.%n");
+      approver.whenAnswered(
+          () ->
+              out.printf(
+                  "%nReady. Leave this running to take part in runs; Ctrl-C ends it. The same command resumes.%n"));
       var display = new ProgressDisplay(out, PlainWriter.isTerminal(), System::nanoTime);
       while (!stop.isGiven()) {
         node.awaitEnd(Duration.ofMillis(200));
-        if (screen.tryLock()) {
-          try {
-            display.show(node.progress());
-          } finally {
-            screen.unlock();
-          }
-        }
+        approver.unlessAsking(() -> display.show(node.progress()));
       }
     } finally {
       out.status("");

@@ -49,7 +49,7 @@ class HelpTest {
     "agent, --key-file, COPPICE_AGENT_KEY_FILE, key.pem, key.pem",
     "pruning-service, --test-data, COPPICE_PRUNING_TEST_DATA, tests, tests",
     "aggregator, --state-dir, COPPICE_STATE_DIR, there, there",
-    "keeper, --http-port, COPPICE_HTTP_PORT, 1, 1",
+    "relay, --http-port, COPPICE_HTTP_PORT, 1, 1",
     "aggregator, --version, COPPICE_VERSION, 1, false"
   })
   void programsReadOptionsFromTheEnvironment(

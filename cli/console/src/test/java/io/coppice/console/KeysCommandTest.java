@@ -1,7 +1,6 @@
 package io.coppice.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;
@@ -62,20 +61,6 @@ class KeysCommandTest {
         .isEqualTo("AGENT-ID " + KEY);
   }
 
-  @Test
-  void namesTrialAgentsLikePodsAndKeepsTheirKeys() throws IOException {
-    Path keys = Files.createDirectory(temporary.resolve("secret"));
-    Files.copy(OPENSSL.resolve("ed25519.pem"), keys.resolve("agent-2.pem"));
-    String call = "keys trial --out TMP/lists --keys TMP/secret --agents 11";
-    assertThat(CommandRun.of(here(call).split(" ")).exitCode()).isZero();
-    assertThat(Files.readAllLines(temporary.resolve("lists/trusted-keys.txt")))
-        .hasSize(11)
-        .element(2, STRING)
-        .startsWith("agent-2 " + KEY)
-        .contains("partner-c");
-    assertThat(keys.resolve("partner-a.pem")).exists();
-  }
-
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',
@@ -85,7 +70,6 @@ class KeysCommandTest {
           show SSL/rsa.pem                           | SSL/rsa.pem holds no Ed25519 key; 'coppice keys create' makes such a key.
           show SSL/ed25519.p12                       | SSL/ed25519.p12 is not PEM; if it is PKCS#12, convert it: openssl pkcs12 -in SSL/ed25519.p12 -nocerts -noenc -out key.pem
           show SSL/ed25519.pem --agent North         | --agent is 1 to 64 of a-z, 0-9 and '-', not 'North'.
-          trial --out TMP/trial                      | Give either --slots or --keys: the place of the agents' keys.
           create --out TMP/none/a.pem                | TMP/none/a.pem cannot be written: there is no directory TMP/none.
           """)
   void reportsErrorsInOneSentence(String call, String sentence) {

@@ -259,7 +259,7 @@ class LauncherTest {
         .contains(
             home + "/app/new.jar:" + home + "/more/nd4j.jar",
             "-XX:AOTCache=" + home + "/aot/agent");
-    assertThat(run("COPPICE_CLASSPATH='/my logins/*' " + coppice + "keeper").output.lines())
+    assertThat(run("COPPICE_CLASSPATH='/my logins/*' " + coppice + "relay").output.lines())
         .contains(home + "/app/new.jar:" + home + "/more/nd4j.jar:/my logins/*");
     for (String command : List.of("run list", "predict", "aggregator")) {
       assertThat(run(coppice + command).output.lines())

@@ -3,9 +3,7 @@ package io.coppice.consent;
 import io.coppice.common.Failures;
 import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
-import io.coppice.schemas.Partner;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * Whether an organisation ("partner") may take a step in a run, such as joining or sending an
@@ -22,30 +20,20 @@ public sealed interface ConsentDecision {
   /**
    * The partner does not take part until its data owner consents. The owner may have declined
    * before.
-   *
-   * @param partners the partners that the owner is asked to accept; empty unless the subject is
-   *     {@code PARTNERS} or {@code KEEPERS}
    */
-  record Ask(ConsentState state, Objection why, Subject subject, Set<Partner> partners)
-      implements ConsentDecision {}
+  record Ask(ConsentState state, Objection why, Subject subject) implements ConsentDecision {}
 
   /** The partner does not take part, and its owner is not asked. */
   record Refuse(ConsentState state, Objection why) implements ConsentDecision {}
 
   /** What an owner is asked about. */
   enum Subject {
+    /** The run's set of partners. Their keys may have to be compared. */
     PARTNERS,
-    KEEPERS,
-    /** Sums without noise that may lack partners: see {@link QuorumConsent}. */
-    QUORUM,
-    PREPROCESSING,
-    /** Weights, network and scaling of a run with differential privacy. */
-    NETWORK,
-
-    /** Collecting column histograms, and then training once without differential privacy. */
-    HISTOGRAMS,
-    /** The run itself: see {@link RunConsent}. */
-    RUN
+    /** Anything else on the run's {@link ConsentForm}. */
+    FORM,
+    /** A higher limit for the privacy budget. */
+    LIMIT
   }
 
   /**

@@ -18,7 +18,6 @@ import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
-import java.nio.file.Path;
 import java.time.LocalDate;
 import java.time.ZoneId;
 import java.util.HashMap;
@@ -45,6 +44,9 @@ import org.slf4j.LoggerFactory;
 public final class ConsentPolicy {
 
   private static final Logger LOG = LoggerFactory.getLogger(ConsentPolicy.class);
+
+  /** The copy of the {@link PartnerList} that has answered last. */
+  private static final String TAKEN_LIST = "partners-taken.json";
 
   private final ConsentStore store;
   private final VerifiedLinks links;
@@ -78,39 +80,21 @@ public final class ConsentPolicy {
    * @param say receives notes for the owner, such as what was accepted automatically
    */
   public ConsentPolicy(PartnerHome home, boolean allowsOpenRuns, Notifier say) {
-    this(
-        new ConsentStore(
-            () -> home.terms(allowsOpenRuns),
-            Optional.of(home),
-            Optional.of(home.file(PartnerHome.BUDGET))),
-        say);
+    this(new ConsentStore(() -> home.terms(allowsOpenRuns), Optional.of(home)), say);
   }
 
-  /** Creates a policy for an unattended service, which has fixed terms and stores nothing. */
+  /** Creates a policy that asks nobody, and stores nothing. */
   public static ConsentPolicy of(Terms terms) {
-    return of(terms, Optional.empty(), Optional.empty());
+    return of(terms, Optional.empty());
   }
 
   /**
-   * Creates a policy for an unattended service, which has fixed terms.
+   * Creates a policy with fixed terms.
    *
-   * @param home the directory for the other partners' keys, and for the digests that reveal a
-   *     rolled-back log
-   * @param budget the file that records the spent privacy budget
+   * @param home the directory for a withdrawal, and for the digests that reveal a rolled-back log
    */
-  public static ConsentPolicy of(Terms terms, Optional<PartnerHome> home, Optional<Path> budget) {
-    if (terms.peers() instanceof Terms.Listed listed) {
-      ConsentStore answers = new ConsentStore(() -> terms, home, Optional.empty());
-      ConsentState before = answers.read();
-      if (before.sets().hasReplaced(listed.partners())) {
-        LOG.warn(
-            "--partners has a key that you have replaced, so its runs are refused. If the newer key was a mistake, delete the answers with it in {}.",
-            home.orElseThrow().file(ConsentStore.SETS));
-      } else {
-        answers.write(before, before.with(before.sets().withList(listed.partners())));
-      }
-    }
-    return new ConsentPolicy(new ConsentStore(() -> terms, home, budget), _ -> {});
+  public static ConsentPolicy of(Terms terms, Optional<PartnerHome> home) {
+    return new ConsentPolicy(new ConsentStore(() -> terms, home), _ -> {});
   }
 
   /** The state as of now, without the privacy budget. */
@@ -127,9 +111,8 @@ public final class ConsentPolicy {
     return state().knows(partner);
   }
 
-  /** Identifies a question for the owner, whatever its wording. */
-  public record RaisedQuestion(
-      String runDigest, ConsentDecision.Subject subject, Set<Partner> partners) {}
+  /** A question for the owner about the run with this digest. */
+  public record RaisedQuestion(String runDigest, ConsentDecision.Objection why) {}
 
   /** The questions that this object's decisions have raised so far, answered or not. */
   public Set<RaisedQuestion> raisedQuestions() {
@@ -163,7 +146,7 @@ public final class ConsentPolicy {
   public ConsentDecision decide(TrainingPlan run, RunFacts facts) {
     ConsentDecision decision = decideAndStore(run, facts);
     if (decision instanceof ConsentDecision.Ask ask) {
-      raised.add(new RaisedQuestion(run.digest(), ask.subject(), ask.partners()));
+      raised.add(new RaisedQuestion(run.digest(), ask.why()));
     }
     return decision;
   }
@@ -317,68 +300,78 @@ public final class ConsentPolicy {
     change(state -> state.with(state.sets().with(word, partners)));
   }
 
-  /** Stores the answer about a run's quorum, for all runs with the same members. */
-  public void rememberQuorum(TrainingPlan run, boolean agrees) {
-    changeQuorums(
-        quorums -> quorums.with(run.members(), run.definition().getPrivacy().getQuorum(), agrees));
+  /**
+   * Lists what the owner must accept before a private run starts. It reads no data, but may audit
+   * the earlier runs that supply the initial weights.
+   */
+  public ConsentForm form(EventLog log, TrainingPlan run) throws InterruptedException {
+    ConsentState state = state();
+    RunFacts.Start start =
+        ConsentRules.checksTiming(run, state.terms()) && state.terms().hasData()
+            ? RunFacts.Start.of(ancestry(log, run, state))
+            : new RunFacts.Start(
+                Optional.empty(),
+                Optional.empty(),
+                operatorSeries(log, run),
+                RunFacts.Ancestry.UNVERIFIED);
+    return new ConsentForm(
+        run,
+        state,
+        new ConsentForm.Facts(
+            start,
+            TrainingPlans.announcedBy(log, run),
+            run.hasDifferentialPrivacy() && store.budget().hasSpent(run),
+            home().orElseThrow().directory(),
+            LocalDate.now(ZoneId.systemDefault())));
+  }
+
+  /** Stores the owner's no to a higher limit for the privacy budget. */
+  public void declineLimit(TrainingPlan run) {
+    change(state -> state.with(state.runs().withAnswer(run, false)));
   }
 
   /**
    * Accepts quorums from {@code least} on for all sets of members that the owner has agreed to so
-   * far, and takes back each yes to a lower one.
+   * far, and for those of later {@linkplain #take lists}. It takes back each yes to a lower one,
+   * but overrides no refusal.
    *
    * @param least a number of partners, or {@link QuorumConsent#ALL}
+   * @return whether the quorum is accepted for the newest set, or there is none yet
    */
-  public void limitQuorum(int least) {
-    for (Set<Partner> members : state().sets().agreed()) {
-      changeQuorums(quorums -> quorums.from(least, members));
-    }
-  }
-
-  private void changeQuorums(UnaryOperator<QuorumConsent> change) {
-    PartnerHome home = home().orElseThrow();
-    store.exclusively(
-        () -> {
-          home.writeJson(PartnerHome.QUORUMS, change.apply(home.quorums()));
-          return null;
-        });
-  }
-
-  /** Stores the answer about a run's preprocessing. */
-  public void remember(TrainingPlan run, boolean agrees) {
-    change(state -> state.with(state.preprocessing().withAnswer(run, agrees)));
+  public boolean limitQuorum(int least) {
+    home().orElseThrow().rememberLeastQuorum(least);
+    change(state -> state.limitingQuorum(least));
+    ConsentState now = state();
+    return now.sets().agreed().reversed().stream()
+        .limit(1)
+        .allMatch(members -> now.terms().quorums().to(members, least).orElse(false));
   }
 
   /**
-   * Stores the owner's answer about a run. Consent to training without differential privacy also
-   * covers the run's preprocessing.
+   * Stores a list's answers. A list is taken only once, so that it cannot undo the owner's later
+   * answers.
+   *
+   * @return why the list does not answer for this partner, as a clause; empty if it does
    */
-  public void rememberRun(TrainingPlan run, boolean agrees) {
-    change(
-        state -> {
-          ConsentState answered = state.with(state.runs().withAnswer(run, agrees));
-          return agrees
-                  && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
-                  && state.preprocessing().isKnown(run)
-              ? answered.with(state.preprocessing().withAnswer(run, true))
-              : answered;
-        });
+  public Optional<String> take(PartnerList list) {
+    PartnerHome home = home().orElseThrow();
+    Partner self = home.self();
+    if (!home.readJson(TAKEN_LIST, PartnerList.class, "the list answers again")
+        .equals(Optional.of(list))) {
+      change(state -> list.applyTo(state, self, home.leastQuorum()));
+      home.writeJson(TAKEN_LIST, list);
+    }
+    return list.obstacle(self, home.sets());
   }
 
   /** Marks partners' keys as withdrawn if the relay, the gateway to Kafka, no longer lists them. */
   void noteDepartures(RelayTransport relay, EventLog log) {
     // Read the state before the relay's list. Otherwise a partner accepted in between would seem to
     // have left.
-    ConsentState before = state();
-    if (before.terms().peers() instanceof Terms.Asked) {
-      Set<Partner> gone =
-          before.sets().missingFrom(PartnerSets.joined(relay.partners().lines().toList()));
-      gone.removeIf(
-          partner ->
-              TrainingPlans.all(log).stream().anyMatch(run -> PartnerSets.isDirect(partner, run)));
-      if (!gone.isEmpty()) {
-        remember(PartnerSets.Word.GONE, gone);
-      }
+    PartnerSets before = state().sets();
+    Set<Partner> gone = before.missingFrom(PartnerSets.joined(relay.partners().lines().toList()));
+    if (!gone.isEmpty()) {
+      remember(PartnerSets.Word.GONE, gone);
     }
   }
 
@@ -386,7 +379,8 @@ public final class ConsentPolicy {
     return store.home();
   }
 
-  private void change(UnaryOperator<ConsentState> change) {
+  /** Stores an answer, such as {@link ConsentForm#accept}. Other processes wait meanwhile. */
+  public void change(UnaryOperator<ConsentState> change) {
     store.exclusively(
         () -> {
           ConsentState before = state();
@@ -412,17 +406,27 @@ public final class ConsentPolicy {
           state.terms().reliesOnOthers(run)
               ? Lineage.faultOfLedger(log, run, earlier.get())
               : Lineage.fault(log, run, earlier.get(), verifiedModels());
-      List<String> series = earlier.get().lineage(log.runs());
-      boolean isPublic =
-          TrainingPlans.find(log, Optional.of(series.getLast()))
-              .filter(first -> KnownNetwork.hasPublicStart(first.definition()))
-              .isPresent();
       starts.put(
           run.digest(),
           new RunFacts.Start(
-              earlier, fault, isPublic ? List.of() : series, RunFacts.Ancestry.UNVERIFIED));
+              earlier, fault, operatorSeries(log, run), RunFacts.Ancestry.UNVERIFIED));
     }
     return starts.get(run.digest());
+  }
+
+  /** The runs that this one descends from, if the operator supplied the first one's weights. */
+  private static List<String> operatorSeries(EventLog log, TrainingPlan run) {
+    List<String> series =
+        run.continuesFrom()
+            .flatMap(from -> TrainingPlans.find(log, Optional.of(from.getRun())))
+            .map(earlier -> earlier.lineage(log.runs()))
+            .orElse(List.of());
+    boolean isPublic =
+        series.isEmpty()
+            || TrainingPlans.find(log, Optional.of(series.getLast()))
+                .filter(first -> KnownNetwork.hasPublicStart(first.definition()))
+                .isPresent();
+    return isPublic ? List.of() : series;
   }
 
   /**

@@ -7,15 +7,13 @@ import io.coppice.consent.ConsentDecision.Join;
 import io.coppice.consent.ConsentDecision.Objection;
 import io.coppice.consent.ConsentDecision.Refuse;
 import io.coppice.consent.ConsentDecision.Subject;
+import io.coppice.consent.PartnerSets.Word;
 import io.coppice.data.table.schema.ExpectedSchema;
-import io.coppice.data.table.schema.SchemaDifference;
-import io.coppice.planner.Recipe;
-import io.coppice.protocol.Role;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DefinitionValidator;
-import io.coppice.run.settings.KnownNetwork;
+import io.coppice.run.settings.DisclosureLimits;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.Partner;
@@ -24,7 +22,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * Decides whether an organisation ("partner") takes part in a run. It does no I/O; {@link
@@ -40,8 +37,6 @@ import java.util.stream.Collectors;
  * budget is reserved last, so that a run that waits for consent holds none.
  */
 public final class ConsentRules {
-
-  private static final int SHOWN_DIGITS = 16;
 
   private final TrainingPlan run;
   private final Terms terms;
@@ -60,26 +55,26 @@ public final class ConsentRules {
    */
   public static ConsentDecision decide(TrainingPlan run, ConsentState state, RunFacts facts) {
     ConsentRules rules = new ConsentRules(run, state);
-    return rules.check(facts).orElseGet(() -> new Join(rules.state));
+    return (rules.terms.owner().isPresent() ? rules.check(facts) : rules.checkWithoutOwner(facts))
+        .orElseGet(() -> new Join(rules.state));
   }
 
   private Optional<ConsentDecision> check(RunFacts facts) {
     return switch (facts) {
       case RunFacts.Review _ ->
           coalition().or(this::withdrawal).or(this::answeredRun).or(this::answeredPreprocessing);
-      case RunFacts.Start start -> coalition().or(this::namedDefinition).or(() -> recipe(start));
+      case RunFacts.Start start -> coalition().or(() -> recipe(start));
       case RunFacts.Data data ->
           check(data.start())
               .or(this::withdrawal)
-              .or(() -> isAsked() ? askedUse(data) : fixedUse(data))
+              .or(() -> use(data))
               .or(
                   () ->
                       run.preparesNoiselessTraining()
                           ? histograms(data)
-                          : timing(data).or(() -> reserve(data)));
-      case RunFacts.Cohort(int people) ->
-          enough(
-              AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
+                          : timing(data).or(() -> reserve(data)))
+              .or(() -> noteBeginning(data));
+      case RunFacts.Cohort(int people) -> cohort(people);
       case RunFacts.Update(int round, var keepers) ->
           withdrawal()
               .or(this::unkept)
@@ -93,6 +88,34 @@ public final class ConsentRules {
   }
 
   /**
+   * The rules for an agent in open runs, and for trials. A trial refuses what every owner would, so
+   * that it shows what works in a real coalition.
+   */
+  private Optional<ConsentDecision> checkWithoutOwner(RunFacts facts) {
+    return switch (facts) {
+      case RunFacts.Start _, RunFacts.Data _ ->
+          kindOfRun().or(this::withdrawal).or(this::disclosureLimits);
+      case RunFacts.Cohort(int people) -> cohort(people);
+      case RunFacts.Update _ -> withdrawal();
+      case RunFacts.Resume(boolean hasSeenEnd) -> rollback(hasSeenEnd);
+      case RunFacts.Review _, RunFacts.Keep _, RunFacts.Sum _ -> Optional.empty();
+    };
+  }
+
+  /** Whether the owner has yet to accept a private run's set of partners. */
+  static boolean needsPartners(TrainingPlan run, ConsentState state) {
+    return new ConsentRules(run, state).partners().isPresent();
+  }
+
+  static boolean needsKeepers(TrainingPlan run, ConsentState state) {
+    return new ConsentRules(run, state).keepers().isPresent();
+  }
+
+  static boolean needsQuorum(TrainingPlan run, ConsentState state) {
+    return new ConsentRules(run, state).quorum().isPresent();
+  }
+
+  /**
    * Whether the owner had consented to a run, even if one of its partners has left since.
    *
    * @param runsPreprocess false if the owner's own code turns its data into inputs
@@ -100,11 +123,12 @@ public final class ConsentRules {
   static boolean wasAgreed(TrainingPlan run, ConsentState state, boolean runsPreprocess) {
     ConsentRules rules = new ConsentRules(run, state);
     if (!run.isPrivate()) {
-      return state.terms().allowsOpenRuns();
+      return state.terms().runs().include(run);
     }
     return rules
             .partners()
             .or(rules::keepers)
+            .or(rules::declinedForm)
             .or(rules::answeredRun)
             .or(rules::answeredPreprocessing)
             .isEmpty()
@@ -118,34 +142,27 @@ public final class ConsentRules {
   // Partners
 
   private Optional<ConsentDecision> coalition() {
-    if (run.isPrivate()) {
-      return demandedKeepers()
-          .or(this::memory)
-          .or(this::partners)
-          .or(this::keepers)
-          .or(this::quorum);
-    }
-    return refuseIf(
-        !terms.allowsOpenRuns(),
-        AbsenceReason.PRIVACY,
-        "Run %s is open: everybody could read this agent's updates; it takes part in private runs only (%s).",
-        run.id(),
-        Shell.option("--privacy required", "open_runs=False"));
+    return run.isPrivate()
+        ? memory().or(this::partners).or(this::keepers).or(this::quorum).or(this::declinedForm)
+        : kindOfRun();
   }
 
-  private Optional<ConsentDecision> demandedKeepers() {
-    List<String> demanded =
-        terms.peers() instanceof Terms.Listed listed ? listed.keepers() : List.of();
-    return demanded.stream()
-        .filter(keeper -> !run.keepers().contains(keeper))
-        .findFirst()
-        .flatMap(
-            keeper ->
-                refuse(
-                    AbsenceReason.PRIVACY,
-                    "Run %s has no keeper %s, which this agent demands.",
-                    run.id(),
-                    keeper));
+  private Optional<ConsentDecision> kindOfRun() {
+    return refuseIf(
+        !terms.runs().include(run),
+        AbsenceReason.PRIVACY,
+        run.isPrivate()
+            ? "Run %s is private, and 'coppice agent' takes part only in open runs: use 'coppice join'."
+            : "Run %s is open, so everybody could read your updates. You take part only in private runs"
+                + Shell.option(".", " (open_runs=False)."),
+        run.id());
+  }
+
+  /** A no to several clauses at once binds this run, even if other runs get a yes to each. */
+  private Optional<ConsentDecision> declinedForm() {
+    return state.runs().hasDeclinedForm(run)
+        ? ask(declined(AbsenceReason.CONSENT), Subject.FORM)
+        : Optional.empty();
   }
 
   /**
@@ -165,7 +182,7 @@ public final class ConsentRules {
                 .formatted(run.id(), PartnerSets.names(retired)));
     return isLost || sets.hasReplaced(retired)
         ? Optional.of(new Refuse(state, why))
-        : ask(why, Subject.PARTNERS, run.members());
+        : ask(why, Subject.PARTNERS);
   }
 
   private Optional<ConsentDecision> rollback(boolean isFound) {
@@ -179,22 +196,35 @@ public final class ConsentRules {
   /**
    * Checks that the owner has accepted exactly this set of partners, because subtracting sums with
    * and without a partner would expose its update. With differential privacy, it is enough that the
-   * owner has verified every partner's key.
+   * owner has verified every partner's key itself.
    */
   private Optional<ConsentDecision> partners() {
     Set<Partner> all = run.members();
     boolean isCovered =
         run.hasDifferentialPrivacy()
+            && !owner().hasList()
             && all.stream().allMatch(state::knows)
-            && !sets.hasDeclined(run.partners());
-    Optional<Boolean> answer =
-        switch (terms.peers()) {
-          case Terms.Anybody _ -> Optional.of(true);
-          case Terms.Listed listed -> Optional.of(isCovered || listed.partners().equals(all));
-          case Terms.Asked _ ->
-              sets.toRun(all).or(() -> isCovered ? Optional.of(true) : Optional.empty());
-        };
-    return agreement(Subject.PARTNERS, all, answer);
+            && !sets.hasDeclined(run.partners())
+            && !sets.wasPassedOver(all);
+    return agreement(
+        Subject.PARTNERS,
+        sets.toRun(all)
+            .filter(yes -> !yes || holds(Word.YES, all))
+            .or(() -> isCovered ? Optional.of(true) : Optional.empty()),
+        "exactly these partners and their keys: " + PartnerSets.names(all));
+  }
+
+  /** Whether a yes still covers this run, although a newer list may name another set. */
+  private boolean holds(Word yes, Set<Partner> set) {
+    // A keeper without data does not note which runs have begun. It has no update to lose.
+    return !terms.hasData() || !sets.isSuperseded(yes, set) || state.runs().hasBegun(run);
+  }
+
+  private Optional<ConsentDecision> noteBeginning(RunFacts.Data data) {
+    if (owner().hasList() && run.isPrivate()) {
+      state = state.with(state.runs().withBeginning(run, data.today()));
+    }
+    return Optional.empty();
   }
 
   private Optional<ConsentDecision> sum() {
@@ -206,36 +236,21 @@ public final class ConsentRules {
    * not cover that, because every reader of the log can compare them.
    */
   private Optional<ConsentDecision> quorum() {
-    if (!run.hasNoiselessQuorum()) {
+    // A keeper without data has no update to lose. It waits for all partners in round 0.
+    if (!run.hasNoiselessQuorum() || !terms.hasData()) {
       return Optional.empty();
     }
     int quorum = run.definition().getPrivacy().getQuorum();
-    Optional<Boolean> answer =
-        switch (terms.peers()) {
-          case Terms.Anybody anybody -> Optional.of(quorum >= anybody.quorum());
-          case Terms.Listed listed -> Optional.of(quorum >= listed.quorum());
-          // A keeper without data has no update to lose. It waits for all partners in round 0.
-          case Terms.Asked owner when Role.KEEPER_ONLY.includes(owner.partner()) ->
-              Optional.of(true);
-          case Terms.Asked owner -> owner.quorums().to(run.members(), quorum);
-        };
-    if (answer.orElse(false)) {
-      return Optional.empty();
-    }
-    String sentence =
-        "You stay out of run %s: it may continue with %d of its %d partners, so others may learn your update. To accept that, pass %s."
-            .formatted(
-                run.id(),
-                quorum,
-                run.partners().size(),
-                Shell.option("--quorum " + quorum, "quorum=" + quorum));
-    AbsenceReason reason = answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED;
-    return ask(new Objection(reason, sentence), Subject.QUORUM, Set.of());
+    return agreement(
+        Subject.FORM,
+        terms.quorums().to(run.members(), quorum),
+        "a quorum of %d of its %d partners, with which others may learn your update"
+            .formatted(quorum, run.partners().size()));
   }
 
   private Optional<ConsentDecision> ownKeeper() {
     return refuseIf(
-        terms.peers() instanceof Terms.Asked owner && !owner.runsKeeper(),
+        !owner().runsKeeper(),
         AbsenceReason.NO_KEEPER,
         "Run %s waits for your keeper, but you run none. Ask the operator for a new run, or pass %s.",
         run.id(),
@@ -247,7 +262,10 @@ public final class ConsentRules {
       return Optional.empty();
     }
     Set<Partner> keepers = PartnerSets.keepers(run);
-    return agreement(Subject.KEEPERS, keepers, sets.toKeepers(keepers));
+    return agreement(
+        Subject.FORM,
+        sets.toKeepers(keepers, owner().hasList()).filter(yes -> !yes || holds(Word.RELY, keepers)),
+        "rely on these keepers and their keys: " + PartnerSets.names(keepers));
   }
 
   /**
@@ -266,13 +284,7 @@ public final class ConsentRules {
     if (!run.mayLackKeepers()) {
       return Optional.empty();
     }
-    List<String> trusted =
-        switch (terms.peers()) {
-          case Terms.Asked owner -> List.of(owner.partner());
-          case Terms.Listed listed -> listed.keepers();
-          case Terms.Anybody _ -> List.of();
-        };
-    boolean isKept = keepers.size() >= run.leastKeepers() && keepers.keySet().containsAll(trusted);
+    boolean isKept = keepers.size() >= run.leastKeepers() && keepers.containsKey(owner().partner());
     return refuseIf(
         !isKept || state.budget().wouldRepeat(run, keepers, round),
         AbsenceReason.KEYS,
@@ -283,38 +295,32 @@ public final class ConsentRules {
   }
 
   private Optional<ConsentDecision> agreement(
-      Subject subject, Set<Partner> partners, Optional<Boolean> answer) {
+      Subject subject, Optional<Boolean> answer, String what) {
     if (answer.orElse(false)) {
       return Optional.empty();
     }
-    String what = subject == Subject.KEEPERS ? "rely on these keepers" : "exactly these partners";
-    String sentence =
-        "Run %s waits: you have not agreed to %s and their keys: %s."
-            .formatted(run.id(), what, PartnerSets.names(partners));
-    AbsenceReason reason = answer.isEmpty() ? AbsenceReason.UNANSWERED : AbsenceReason.DECLINED;
-    return ask(new Objection(reason, sentence), subject, partners);
+    boolean isDeclined = answer.isPresent() || state.runs().hasDeclinedForm(run);
+    Objection open = unanswered("agreed to " + what);
+    return ask(isDeclined ? new Objection(AbsenceReason.DECLINED, open.sentence()) : open, subject);
   }
 
   // The definition
-
-  private Optional<ConsentDecision> namedDefinition() {
-    String named = terms.definition().orElse("");
-    return refuseIf(
-        !run.digest().startsWith(named),
-        AbsenceReason.CONSENT,
-        "Run %s has the definition %s, but --definition allows only %s.",
-        run.id(),
-        shortDigest(),
-        named);
-  }
 
   private Optional<ConsentDecision> recipe(RunFacts.Start start) {
     if (!run.isPrivate() || run.hasDifferentialPrivacy()) {
       return Optional.empty(); // with differential privacy, timing() checks the run instead
     }
-    return (checksLink() ? link(start) : foreignWeights())
-        .or(() -> DefinitionValidator.refusal(run.definition()).flatMap(this::decline))
-        .or(this::samplesPerRound);
+    return (checksLink() ? link(start) : Optional.<ConsentDecision>empty())
+        .or(this::disclosureLimits);
+  }
+
+  /** Refuses settings with which sums without noise would show single samples. */
+  private Optional<ConsentDecision> disclosureLimits() {
+    return !run.isPrivate() || run.hasDifferentialPrivacy()
+        ? Optional.empty()
+        : DefinitionValidator.refusal(run.definition())
+            .flatMap(this::decline)
+            .or(this::samplesPerRound);
   }
 
   /**
@@ -330,9 +336,7 @@ public final class ConsentRules {
   }
 
   private boolean checksLink() {
-    if (run.continuesFrom().isEmpty()
-        || terms.definition().isPresent()
-        || terms.peers() instanceof Terms.Anybody) {
+    if (run.continuesFrom().isEmpty() || terms.owner().isEmpty()) {
       return false;
     }
     // This owner may trust the operator's weights, but those who rely on its keeper may not.
@@ -364,24 +368,6 @@ public final class ConsentRules {
                 + ".");
   }
 
-  /**
-   * Refuses initial weights from an untrusted operator, because crafted weights can expose samples.
-   * For a new model, an interactive owner is asked later instead, together with the run's settings.
-   */
-  private Optional<ConsentDecision> foreignWeights() {
-    boolean isTrusted =
-        terms.weights() == Terms.Weights.ANY
-            || terms.definition().isPresent()
-            || (isAsked() && run.continuesFrom().isEmpty());
-    return refuseIf(
-        !isTrusted && !KnownNetwork.hasPublicStart(run.definition()),
-        AbsenceReason.CONSENT,
-        "Private run %s has a network of its own, whose weights could make sums show single"
-            + " samples: read 'coppice run show %1$s', and allow it with --definition %s.",
-        run.id(),
-        shortDigest());
-  }
-
   private Optional<ConsentDecision> samplesPerRound() {
     var training = run.definition().getTraining();
     long used = (long) training.getLocalSteps() * training.getBatchSize();
@@ -391,17 +377,18 @@ public final class ConsentRules {
             AbsenceReason.CONSENT, "Run " + run.id() + " uses only %d samples of an agent", used);
   }
 
+  private Optional<ConsentDecision> cohort(int people) {
+    return enough(
+        AbsenceReason.SAMPLES, "The run can use only %d samples of different people", people);
+  }
+
   private Optional<ConsentDecision> enough(AbsenceReason reason, String what, long found) {
     return refuseIf(
-        found < terms.samples(),
+        found < DisclosureLimits.MIN_SAMPLES,
         reason,
         what + "; in a private run there must be at least %d, or the sum could show them.",
         found,
-        terms.samples());
-  }
-
-  private String shortDigest() {
-    return run.digest().substring(0, SHOWN_DIGITS);
+        DisclosureLimits.MIN_SAMPLES);
   }
 
   // The use of the data
@@ -419,10 +406,10 @@ public final class ConsentRules {
   }
 
   /**
-   * Checks a run's settings and preprocessing for an interactive owner. Open questions about both
-   * are recorded together, so that one prompt can cover them.
+   * Checks a run's settings and preprocessing. Open questions about both are recorded together, so
+   * that one prompt can cover them.
    */
-  private Optional<ConsentDecision> askedUse(RunFacts.Data data) {
+  private Optional<ConsentDecision> use(RunFacts.Data data) {
     RunConsent before = state.runs();
     if (run.isPrivate() && !run.hasDifferentialPrivacy()) {
       state = state.with(before.consider(run, data, terms));
@@ -448,8 +435,7 @@ public final class ConsentRules {
               ? declined(AbsenceReason.CONSENT)
               : unanswered(
                   run.countsRawValues() ? "agreed to its histograms" : "agreed to its network"),
-          run.countsRawValues() ? Subject.HISTOGRAMS : Subject.NETWORK,
-          Set.of());
+          Subject.FORM);
     }
     List<RunConsent.Concern> concerns = state.runs().concerns(run, terms);
     boolean isDeclined = state.runs().isDeclined(run);
@@ -469,29 +455,7 @@ public final class ConsentRules {
                       + state.runs().neededLimit(run).orElseThrow()
                   : "agreed to this run without differential privacy");
     }
-    return ask(why, Subject.RUN, Set.of());
-  }
-
-  private Optional<ConsentDecision> fixedUse(RunFacts.Data data) {
-    if (terms.allowsOpenRuns() || terms.definition().isPresent()) {
-      return requiredNoise();
-    }
-    return requiredNoise()
-        .or(this::usualRecipe)
-        .or(() -> data.schema().flatMap(this::usualPreprocessing));
-  }
-
-  private Optional<ConsentDecision> usualRecipe() {
-    Map<String, String> deviations =
-        run.hasDifferentialPrivacy() || terms.trustsRecipes() ? Map.of() : Recipe.deviations(run);
-    return refuseIf(
-        !deviations.isEmpty(),
-        AbsenceReason.CONSENT,
-        "Run %s has no noise, and other settings than the defaults (%s), so its sums could show"
-            + " whole rows. Read 'coppice run show %1$s', and allow it with --definition %s.",
-        run.id(),
-        String.join(", ", Recipe.texts(deviations)),
-        shortDigest());
+    return ask(why, run.hasDifferentialPrivacy() ? Subject.LIMIT : Subject.FORM);
   }
 
   private Optional<ConsentDecision> preprocessing(
@@ -505,18 +469,6 @@ public final class ConsentRules {
     return answeredPreprocessing();
   }
 
-  private Optional<ConsentDecision> usualPreprocessing(ExpectedSchema schema) {
-    List<SchemaDifference> differences =
-        schema.differences(run.dataSpec(), !run.hasDifferentialPrivacy());
-    return refuseIf(
-        !differences.isEmpty(),
-        AbsenceReason.CONSENT,
-        "Run %s preprocesses the data in an unusual way. %s Read 'coppice run show %1$s', and allow it with --definition %s.",
-        run.id(),
-        differences.stream().map(SchemaDifference::sentence).collect(Collectors.joining(" ")),
-        run.digest());
-  }
-
   private Optional<ConsentDecision> answeredPreprocessing() {
     if (!state.preprocessing().needsYes(run)) {
       return Optional.empty();
@@ -528,7 +480,7 @@ public final class ConsentRules {
                 "You stay out of run %s: you have said no to its preprocessing."
                     .formatted(run.id()))
             : unanswered("agreed to its preprocessing");
-    return ask(why, Subject.PREPROCESSING, Set.of());
+    return ask(why, Subject.FORM);
   }
 
   // Differential privacy
@@ -545,8 +497,6 @@ public final class ConsentRules {
   /** Whether the decision depends on the run's {@link RunFacts.Ancestry}. */
   static boolean checksTiming(TrainingPlan run, Terms terms) {
     return run.hasDifferentialPrivacy()
-        && terms.definition().isEmpty()
-        && !(terms.peers() instanceof Terms.Anybody)
         && !(terms.weights() == Terms.Weights.ANY && terms.trustsRecipes());
   }
 
@@ -563,17 +513,8 @@ public final class ConsentRules {
             .runs()
             .considerNetwork(
                 run, data, terms, checksTiming(run, terms) && !state.budget().hasSpent(run));
-    boolean waits = runs.awaitsFirstAnswer(run, terms);
-    if (isAsked()) {
-      state = state.with(runs);
-      return waits ? answeredRun() : Optional.empty();
-    }
-    return refuseIf(
-        waits,
-        AbsenceReason.CONSENT,
-        "Run %s has unverified weights, or an unusual network or scaling, so its response time could show a person. Read 'coppice run show %1$s', and allow it with --definition %s.",
-        run.id(),
-        shortDigest());
+    state = state.with(runs);
+    return runs.awaitsFirstAnswer(run, terms) ? answeredRun() : Optional.empty();
   }
 
   /**
@@ -584,23 +525,10 @@ public final class ConsentRules {
    */
   private Optional<ConsentDecision> histograms(RunFacts.Data data) {
     PrivacyBudget budget = state.budget().releasing(data.endedRuns()::contains);
-    List<String> earlier = budget.isFree(run) ? List.of() : budget.freeRuns(data.cohort());
-    if (isAsked()) {
-      Set<RunConsent.Concern> concerns =
-          terms.requiresNoise()
-              ? Set.of(RunConsent.Concern.NO_NOISE)
-              : earlier.isEmpty() ? Set.of() : Set.of(RunConsent.Concern.RECOUNT);
-      state = state.with(state.runs().considerHistograms(run, concerns, data.today()));
-      if (state.runs().awaitsFirstAnswer(run, terms)) {
-        return answeredRun();
-      }
-    } else if (!earlier.isEmpty() && !isNamedRepeat(earlier)) {
-      return refuse(
-          AbsenceReason.CONSENT,
-          "Run %s repeats the histograms of run %s, which weakens their noise; to allow that once, add %s to --run.",
-          run.id(),
-          earlier.getLast(),
-          firstAttempt(run.id()));
+    boolean isRepeat = !budget.isFree(run) && !budget.freeRuns(data.cohort()).isEmpty();
+    state = state.with(state.runs().considerHistograms(run, terms, isRepeat, data.today()));
+    if (state.runs().awaitsFirstAnswer(run, terms)) {
+      return answeredRun();
     }
     if (!mayBeFree()) {
       return reserve(data);
@@ -609,30 +537,13 @@ public final class ConsentRules {
     return Optional.empty();
   }
 
-  /**
-   * Whether the owner's options allow this run to repeat histograms of the same samples. Each run
-   * named in {@code --run} may do so once.
-   */
-  private boolean isNamedRepeat(List<String> earlier) {
-    String name = firstAttempt(run.id());
-    return terms.countingRuns().isEmpty()
-        || (terms.countingRuns().get().contains(name)
-            && earlier.stream().map(ConsentRules::firstAttempt).noneMatch(name::equals));
-  }
-
-  private static String firstAttempt(String id) {
-    return id.replaceFirst("-\\d+$", "");
-  }
-
   private boolean mayBeFree() {
     return !terms.requiresNoise()
         && run.definition().getPrivacy().getEpsilon() <= NoiseTerms.DEFAULT_LIMIT;
   }
 
   private Optional<ConsentDecision> spendFree(Map<String, KeeperKeys> keepers) {
-    boolean limitsRepeats = isAsked() || terms.countingRuns().isPresent();
-    if ((limitsRepeats && !state.budget().isFree(run))
-        || state.budget().wouldRepeat(run, keepers, 0)) {
+    if (!state.budget().isFree(run) || state.budget().wouldRepeat(run, keepers, 0)) {
       return refuse(
           AbsenceReason.BUDGET,
           "You stay out of run %s: it has ended, or has had your histograms for other keepers.",
@@ -657,9 +568,7 @@ public final class ConsentRules {
       state = state.with(changed).with(state.runs().without(run));
       return Optional.empty();
     }
-    if (!isAsked()) {
-      return excess(changed, needed);
-    }
+
     double usual =
         terms.limit().isEmpty() ? GaussianAccountant.muSquared(NoiseTerms.DEFAULT_LIMIT) : 0;
     String limit = GaussianAccountant.epsilonText(Math.max(usual, needed));
@@ -703,8 +612,8 @@ public final class ConsentRules {
 
   // Decisions
 
-  private boolean isAsked() {
-    return terms.peers() instanceof Terms.Asked;
+  private Terms.Owner owner() {
+    return terms.owner().orElseThrow();
   }
 
   private Objection declined(AbsenceReason reason) {
@@ -717,9 +626,8 @@ public final class ConsentRules {
         AbsenceReason.UNANSWERED, "Run %s waits: you have not %s.".formatted(run.id(), what));
   }
 
-  /** Asks an interactive owner, and refuses for a service whose consent is fixed by options. */
-  private Optional<ConsentDecision> ask(Objection why, Subject subject, Set<Partner> partners) {
-    return Optional.of(isAsked() ? new Ask(state, why, subject, partners) : new Refuse(state, why));
+  private Optional<ConsentDecision> ask(Objection why, Subject subject) {
+    return Optional.of(new Ask(state, why, subject));
   }
 
   private Optional<ConsentDecision> decline(String sentence) {

@@ -49,16 +49,36 @@ public record ConsentState(
     return new ConsentState(terms, sets, lostRuns, preprocessing, changed, budget, isWithdrawn);
   }
 
+  ConsentState with(QuorumConsent changed) {
+    return new ConsentState(
+        terms.with(changed), sets, lostRuns, preprocessing, runs, budget, isWithdrawn);
+  }
+
+  ConsentState with(PartnerSets.Word word, Set<Partner> partners) {
+    return with(sets.with(word, partners));
+  }
+
+  /**
+   * Accepts quorums from {@code least} on for each agreed set of members, unless the owner has
+   * declined them. Takes back each yes to a lower one.
+   */
+  ConsentState limitingQuorum(int least) {
+    QuorumConsent quorums = terms.quorums().withoutBelow(least);
+    for (Set<Partner> members : sets.agreed()) {
+      quorums = sets.wasPassedOver(members) ? quorums : quorums.inAdvance(members, least);
+    }
+    return with(quorums);
+  }
+
   ConsentState withdrawn(boolean changed) {
     return new ConsentState(terms, sets, lostRuns, preprocessing, runs, budget, changed);
   }
 
   /**
-   * Whether the owner has verified another organisation's public key, or listed it in the options.
-   * A key that only appears in a run's definition could be forged.
+   * Whether the owner has verified another organisation's public key. A key that only appears in a
+   * run's definition could be forged. In a trial, one user has made all keys.
    */
   public boolean knows(Partner partner) {
-    return sets.knows(partner)
-        || (terms.peers() instanceof Terms.Listed listed && listed.partners().contains(partner));
+    return terms.owner().isEmpty() || sets.knows(partner);
   }
 }

@@ -35,10 +35,10 @@ import java.util.function.Supplier;
  * Stores a {@link ConsentState} in files. They are read on every access, because the data owner may
  * answer from another process while the service runs.
  *
- * @param home the directory for the owner's answers; empty if none are stored
- * @param budgetFile the file for the spent privacy budget; empty if it is not tracked
+ * @param home the directory for the owner's answers and the spent privacy budget; empty if they are
+ *     not stored
  */
-record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<Path> budgetFile) {
+record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
 
   static final String SETS = "sets.json";
   private static final String RUNS = "recipes.json";
@@ -126,6 +126,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     return agreement;
   }
 
+  private Optional<Path> budgetFile() {
+    return home.map(own -> own.file(PartnerHome.BUDGET));
+  }
+
   /**
    * Reads the spent and reserved privacy budget.
    *
@@ -133,7 +137,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
    * @throws UserError if it cannot be read
    */
   PrivacyBudget budget() {
-    return budgetFile.map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
+    return budgetFile().map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
   }
 
   /**
@@ -146,7 +150,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
    */
   <T> T changePeople(String identifier, Function<PersonBudgets, T> change) {
     String column = Digests.hex(ContentDigest.ofValues("Identifier", identifier)).substring(0, 8);
-    Path file = Path.of(budgetFile.orElseThrow() + ".people-" + column);
+    Path file = Path.of(budgetFile().orElseThrow() + ".people-" + column);
     PersonBudgets people = read(file, PersonBudgets::new);
     T result = change.apply(people);
     writeBudget(file, people.text());
@@ -183,21 +187,17 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   /** Writes the changed parts of the state to disk. Call it inside {@link #exclusively}. */
   void write(ConsentState before, ConsentState after) {
     home.ifPresent(folder -> writeAnswers(folder, before, after));
-    if (budgetFile.isPresent() && !after.budget().equals(before.budget())) {
-      writeBudget(budgetFile.get(), after.budget().text().getBytes(UTF_8));
+    if (budgetFile().isPresent() && !after.budget().equals(before.budget())) {
+      writeBudget(budgetFile().get(), after.budget().text().getBytes(UTF_8));
     }
   }
 
   private static void writeAnswers(PartnerHome home, ConsentState before, ConsentState after) {
     if (!after.sets().equals(before.sets())) {
       home.writeJson(SETS, after.sets());
-      // Owners of unattended services maintain their list of partners by hand.
-      if (after.terms().peers() instanceof Terms.Asked) {
-        home.write(
-            "partners.txt",
-            "Partners whose keys were compared by phone.",
-            after.sets().newestKeys());
-      }
+    }
+    if (!after.terms().quorums().equals(before.terms().quorums())) {
+      home.writeJson(PartnerHome.QUORUMS, after.terms().quorums());
     }
     if (!after.runs().equals(before.runs())) {
       home.writeJson(RUNS, after.runs());
@@ -214,10 +214,10 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
   /** Runs an action under a lock, so that other threads and processes cannot change the state. */
   <T> T exclusively(Supplier<T> action) {
     synchronized (ConsentStore.class) { // a file lock excludes other processes, but not threads
-      if (budgetFile.isEmpty()) {
+      if (budgetFile().isEmpty()) {
         return action.get();
       }
-      Path lock = Path.of(budgetFile.get() + ".lock");
+      Path lock = Path.of(budgetFile().get() + ".lock");
       try (FileChannel channel =
               FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
           FileLock _ = channel.lock()) {
@@ -236,7 +236,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home, Optional<
     return UserError.failed(
         cause,
         "The privacy budget in %s cannot be read or written (%s). No update is sent until that works again.",
-        budgetFile.orElseThrow(),
+        budgetFile().orElseThrow(),
         cause.getMessage());
   }
 }

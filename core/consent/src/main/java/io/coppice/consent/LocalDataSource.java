@@ -231,7 +231,7 @@ public final class LocalDataSource implements PartnerData {
   private static Dataset read(PartnerHome home, Path path, Notifier say) {
     Optional<Diagnostic> ifLarge = Datasets.progress(path);
     ifLarge.ifPresent(say);
-    Dataset data = new SchemaStore(home).readAsked(path);
+    Dataset data = new SchemaStore(home).read(path);
     // Free the parser's large arrays now, because the JVM would otherwise grow the heap.
     ifLarge.ifPresent(_ -> System.gc());
     Dataset usable = labelled(data);

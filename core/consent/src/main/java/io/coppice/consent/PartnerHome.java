@@ -55,6 +55,7 @@ import java.util.stream.Stream;
 public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   public static final String PROPERTIES = "relay.properties";
+  private static final String KEY = "partner.pem";
   private static final String PROXY = "relay.proxy=";
   private static final String DATA = "data-path";
 
@@ -120,6 +121,15 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** The file with the {@link QuorumConsent}. */
   static final String QUORUMS = "quorums.json";
 
+  /** The file with the lowest quorum that the owner's option accepts. */
+  private static final String LEAST_QUORUM = "least-quorum";
+
+  /** The file with the path of the {@link PartnerList} that answers for the owner. */
+  private static final String LIST_PATH = "partners-path";
+
+  /** The file that marks that the owner has answered about {@code people: none}. */
+  private static final String PEOPLE_ANSWERED = "no-people-answered";
+
   private static final String THREADS = "threads";
 
   private static final String HEAD =
@@ -145,7 +155,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Creates a home whose private key is {@code partner.pem} in the same directory. */
   public PartnerHome(String partner, Path directory) {
-    this(partner, directory, directory.toAbsolutePath().resolve("partner.pem"));
+    this(partner, directory, directory.toAbsolutePath().resolve(KEY));
+  }
+
+  /** Whether {@code coppice join} has connected to a relay from this directory. */
+  public static boolean isOfJoin(Path directory) {
+    return Files.exists(directory.resolve(KEY)) && Files.exists(directory.resolve(PROPERTIES));
   }
 
   /** Returns a Jackson module that serialises a type as a single string. */
@@ -244,7 +259,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Whether the set contains this partner, with the right name and public key. */
   public boolean isAmong(Set<Partner> partners) {
-    return partners.contains(new Partner(partner(), Signatures.encode(key().getPublic())));
+    return partners.contains(self());
+  }
+
+  /** This partner's name and public key. */
+  public Partner self() {
+    return new Partner(partner, Signatures.encode(key().getPublic()));
   }
 
   /**
@@ -370,16 +390,31 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return answer(KEEPER).orElse(true);
   }
 
-  QuorumConsent quorums() {
-    return read(QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
+  /** The lowest quorum that the owner accepts in advance, or else {@link QuorumConsent#ALL}. */
+  public int leastQuorum() {
+    return read(LEAST_QUORUM, Integer.class).orElse(QuorumConsent.ALL);
+  }
+
+  void rememberLeastQuorum(int least) {
+    writeJson(LEAST_QUORUM, least);
+  }
+
+  /** The file with the {@link PartnerList} that answers for the owner. It need not exist yet. */
+  public Optional<Path> partnerList() {
+    return lines(LIST_PATH).stream().findFirst().map(Path::of);
+  }
+
+  public void rememberPartnerList(Optional<Path> file) {
+    write(LIST_PATH, file.map(path -> path.toAbsolutePath().normalize() + "\n").orElse(""));
   }
 
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
     boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
+    QuorumConsent quorums = read(QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
     return new Terms(
-        new Terms.Asked(partner, runsKeeper(), quorums()),
-        allowsOpenRuns,
+        Optional.of(new Terms.Owner(partner, runsKeeper(), quorums, partnerList().isPresent())),
+        allowsOpenRuns ? Terms.Runs.ALL : Terms.Runs.PRIVATE,
         weights,
         trustsRecipes,
         limit());
@@ -432,6 +467,16 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public void confirmNoPeople(NoPeopleClaim claim, boolean waivesNoise) {
     writeJson(CONFIRMED, new Confirmation(claim, waivesNoise));
+    notePeopleAnswered();
+  }
+
+  /** Records that the owner has said yes or no to {@code people: none}, for whichever columns. */
+  public void notePeopleAnswered() {
+    write(PEOPLE_ANSWERED, "");
+  }
+
+  public boolean hasAnsweredAboutPeople() {
+    return Files.exists(file(PEOPLE_ANSWERED)) || Files.exists(file(CONFIRMED));
   }
 
   /** Whether data.yaml says {@code people: none}, and the owner has confirmed it for these data. */

@@ -11,11 +11,9 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -45,6 +43,16 @@ public record PartnerSets(List<Answer> answers) {
     /** The owner believes that one of these keepers is honest. */
     RELY,
     DISTRUST,
+    /**
+     * The owner has said no to a {@link ConsentForm} that listed these partners or keepers among
+     * other things. It is asked about them again, but no option or file may answer instead.
+     */
+    PASSED_OVER,
+    /**
+     * A newer {@link PartnerList} has other partners or keepers. The earlier yes to these then
+     * holds only for the runs that have begun.
+     */
+    SUPERSEDED,
     /** The consent was stored by an older version of Coppice, so the owner is asked again. */
     EXPIRED
   }
@@ -73,24 +81,8 @@ public record PartnerSets(List<Answer> answers) {
         Stream.concat(answers.stream(), Stream.of(new Answer(word, partners))).toList());
   }
 
-  /**
-   * Records the partners from a service's options as agreed. Known keys that are not listed count
-   * as withdrawn.
-   */
-  PartnerSets withList(Set<Partner> listed) {
-    Set<Partner> gone = missingFrom(listed);
-    PartnerSets rest = gone.isEmpty() ? this : with(Word.GONE, gone);
-    return isAgreed(listed) ? rest : rest.with(Word.YES, listed);
-  }
-
-  /** A line with the newest known key of each partner. */
-  Stream<String> newestKeys() {
-    Map<String, String> newest = new TreeMap<>();
-    known().forEach(partner -> newest.put(partner.getName(), line(partner)));
-    return newest.values().stream();
-  }
-
-  private Stream<Partner> known() {
+  /** The keys that the owner has verified, oldest first. */
+  Stream<Partner> known() {
     return answers.stream()
         .filter(answer -> answer.word == Word.YES || answer.word == Word.KNOWN)
         .flatMap(answer -> answer.partners.stream());
@@ -101,6 +93,24 @@ public record PartnerSets(List<Answer> answers) {
     return answers.stream()
         .filter(answer -> answer.word == Word.YES)
         .map(Answer::partners)
+        .toList();
+  }
+
+  /**
+   * For each set that the owner has agreed to, the names of the partners with data that are only in
+   * that set or only in this one.
+   */
+  public List<List<String>> differences(Set<Partner> members) {
+    Set<Partner> now = Role.PARTNER.among(members);
+    return agreed().stream()
+        .map(Role.PARTNER::among)
+        .map(
+            before ->
+                Stream.concat(before.stream(), now.stream())
+                    .filter(partner -> before.contains(partner) != now.contains(partner)))
+        .map(changed -> changed.map(Partner::getName).sorted().distinct().toList())
+        .filter(changed -> !changed.isEmpty())
+        .distinct()
         .toList();
   }
 
@@ -193,32 +203,71 @@ public record PartnerSets(List<Answer> answers) {
   }
 
   /**
-   * Whether a partner connects to Kafka directly, so that the relay does not list it. Its agents
-   * then have keys of their own.
-   */
-  static boolean isDirect(Partner partner, TrainingPlan run) {
-    return run.definition().getTrustedKeys() != null
-        && run.members().contains(partner)
-        && run.definition().getTrustedKeys().stream()
-            .anyMatch(
-                agent ->
-                    agent.getPartner().equals(partner.getName())
-                        && !agent.getPublicKey().equals(partner.getPublicKey()));
-  }
-
-  /**
    * Whether the owner trusts these keepers; empty if unanswered. Trust in a set covers its
    * supersets, but no subset, which might lack the one honest keeper.
    */
   public Optional<Boolean> toKeepers(Set<Partner> keepers) {
+    return toKeepers(keepers, false);
+  }
+
+  /**
+   * @param isExact whether trust in a set covers only that set
+   */
+  Optional<Boolean> toKeepers(Set<Partner> keepers, boolean isExact) {
     return answers.reversed().stream()
+        .filter(answer -> answer.word == Word.RELY || answer.word == Word.DISTRUST)
         .filter(
             answer ->
-                answer.word == Word.RELY
+                answer.word == Word.RELY && !isExact
                     ? !answer.partners.isEmpty() && keepers.containsAll(answer.partners)
-                    : answer.word == Word.DISTRUST && keepers.equals(answer.partners))
+                    : keepers.equals(answer.partners))
         .findFirst()
         .map(answer -> answer.word == Word.RELY);
+  }
+
+  /** The keepers that the owner has trusted last, and still trusts; empty if there are none. */
+  Optional<Set<Partner>> newestKeepers() {
+    return answers.reversed().stream()
+        .map(Answer::partners)
+        .filter(keepers -> toKeepers(keepers, true).orElse(false))
+        .findFirst();
+  }
+
+  /** Whether the owner has ever distrusted these keepers, alone or together with others. */
+  boolean hasDistrusted(Set<Partner> keepers) {
+    return answers.stream()
+        .anyMatch(answer -> answer.word == Word.DISTRUST && answer.partners.containsAll(keepers));
+  }
+
+  /** Whether a declined form has listed this set, with whichever keepers without data. */
+  boolean wasPassedOver(Set<Partner> members) {
+    Set<Partner> withData = Role.PARTNER.among(members);
+    return answers.stream()
+        .filter(answer -> answer.word == Word.PASSED_OVER)
+        .anyMatch(
+            answer ->
+                (withData.isEmpty() ? answer.partners : Role.PARTNER.among(answer.partners))
+                    .equals(withData.isEmpty() ? members : withData));
+  }
+
+  /** Returns a copy in which each yes so far is {@link Word#SUPERSEDED}. */
+  PartnerSets superseding() {
+    PartnerSets changed = this;
+    for (Answer answer : answers) {
+      if ((answer.word == Word.YES || answer.word == Word.RELY)
+          && !changed.isSuperseded(answer.word, answer.partners)) {
+        changed = changed.with(Word.SUPERSEDED, answer.partners);
+      }
+    }
+    return changed;
+  }
+
+  /**
+   * @param yes {@link Word#YES} or {@link Word#RELY}
+   */
+  boolean isSuperseded(Word yes, Set<Partner> partners) {
+    return answers.lastIndexOf(new Answer(Word.SUPERSEDED, partners))
+        > answers.lastIndexOf(new Answer(yes, partners));
   }
 
   /** Whether the last answer about these partners was no, with whichever keepers without data. */

@@ -54,18 +54,19 @@ public record QuorumConsent(List<Answer> answers) {
         Stream.concat(answers.stream(), Stream.of(new Answer(members, quorum, yes))).toList());
   }
 
-  /**
-   * Takes back each yes to a quorum below {@code least}, and accepts that one for these members.
-   */
-  QuorumConsent from(int least, Set<Partner> members) {
+  /** Takes back each yes to a quorum below {@code least}. That counts as a no. */
+  QuorumConsent withoutBelow(int least) {
     QuorumConsent changed = this;
     for (Answer answer : answers) {
       if (changed.to(answer.members, least - 1).orElse(false)) {
         changed = changed.with(answer.members, least - 1, false);
       }
     }
-    return least == ALL || changed.to(members, least).orElse(false)
-        ? changed
-        : changed.with(members, least, true);
+    return changed;
+  }
+
+  /** Accepts a quorum for these members, unless the owner has answered that question. */
+  QuorumConsent inAdvance(Set<Partner> members, int least) {
+    return least == ALL || to(members, least).isPresent() ? this : with(members, least, true);
   }
 }

@@ -3,6 +3,8 @@ package io.coppice.consent;
 import io.coppice.planner.Recipe;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
+import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.Digests;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -35,6 +37,12 @@ public record RunConsent(Map<String, Entry> entries) {
    * left for the answer about its privacy budget.
    */
   private static final String FIRST = "-network";
+
+  /** The key suffix for a no to a whole {@link ConsentForm}. */
+  private static final String FORM = "-form";
+
+  /** The key suffix for the note that the agent has joined a run. */
+  private static final String BEGUN = "-begun";
 
   /** The number of runs on unchanged data within {@link #BURST_DAYS} that need no question. */
   public static final int BURST_RUNS = 2;
@@ -79,7 +87,9 @@ public record RunConsent(Map<String, Entry> entries) {
     STATISTICS,
     FRESH,
     CONTINUED,
-    NOISY;
+    NOISY,
+    /** A training that its statistics run has announced, and that is not defined yet. */
+    ANNOUNCED;
 
     static Kind of(TrainingPlan run) {
       if (run.hasDifferentialPrivacy()) {
@@ -158,13 +168,15 @@ public record RunConsent(Map<String, Entry> entries) {
     RunConsent others = without(run);
     List<Entry> allowed =
         others.entries.values().stream()
-            .filter(other -> other.isAllowed() && other.kind != Kind.NOISY)
+            .filter(
+                other ->
+                    other.isAllowed() && other.kind != Kind.NOISY && other.kind != Kind.ANNOUNCED)
             .toList();
     Map<String, String> deviations = Recipe.deviations(run);
     Set<Concern> concerns = concerns(run, facts, deviations, allowed);
     // Consent to a statistics run also covers the one training run that follows it, unless the
     // owner then refused to raise the privacy budget for the statistics.
-    boolean isAnnounced =
+    boolean followsStatistics =
         Kind.of(run) == Kind.FRESH
             && !allowed.isEmpty()
             && allowed.getLast().kind == Kind.STATISTICS
@@ -172,13 +184,53 @@ public record RunConsent(Map<String, Entry> entries) {
             && entries.values().stream()
                 .noneMatch(
                     entry -> entry.answer == Answer.NO && entry.run.equals(allowed.getLast().run));
-    if (isAnnounced) {
+    if (followsStatistics) {
       concerns.remove(Concern.FRESH_START);
       concerns.removeAll(allowed.getLast().concerns);
     }
+    others
+        .announcementOf(run)
+        .filter(planned -> planned.deviations.entrySet().containsAll(deviations.entrySet()))
+        .ifPresent(planned -> concerns.removeAll(planned.concerns));
     Entry entry = question(run, facts.today(), concerns, deviations, List.of(), Optional.empty());
     return others.with(
         run.digest(), entry.open(terms).isEmpty() ? entry.with(Answer.USUAL) : entry);
+  }
+
+  /**
+   * Returns a copy with the owner's yes to a training that is only announced so far. It covers one
+   * run with this id and these members, and with no other unusual settings.
+   *
+   * @param concerns those that the owner has seen
+   */
+  RunConsent announcing(TrainingPlan training, Set<Concern> concerns, LocalDate today) {
+    return with(
+        announcementKey(training),
+        new Entry(
+            Answer.YES,
+            training.id(),
+            Kind.ANNOUNCED,
+            today,
+            "",
+            concerns,
+            Recipe.deviations(training),
+            List.of(),
+            Optional.empty()));
+  }
+
+  /** The accepted announcement of a run; empty if another training has started since. */
+  private Optional<Entry> announcementOf(TrainingPlan run) {
+    String key = announcementKey(run);
+    boolean isUsed =
+        entries.entrySet().stream()
+            .dropWhile(entry -> !entry.getKey().equals(key))
+            .anyMatch(later -> later.getValue().kind == Kind.FRESH && later.getValue().isAllowed());
+    return Optional.ofNullable(entries.get(key)).filter(_ -> Kind.of(run) == Kind.FRESH && !isUsed);
+  }
+
+  private static String announcementKey(TrainingPlan training) {
+    List<String> members = training.members().stream().map(PartnerSets::line).sorted().toList();
+    return Digests.hex(ContentDigest.ofValues("Announcement", training.id(), members));
   }
 
   private static Set<Concern> concerns(
@@ -249,13 +301,17 @@ public record RunConsent(Map<String, Entry> entries) {
    * Notes the question about histograms before a training without differential privacy, or drops
    * one that no longer applies.
    *
-   * @param concerns the reasons to ask the owner; empty if there are none
+   * @param isRepeat whether an earlier run has counted the same samples outside the privacy budget
    */
-  RunConsent considerHistograms(TrainingPlan run, Set<Concern> concerns, LocalDate today) {
+  RunConsent considerHistograms(TrainingPlan run, Terms terms, boolean isRepeat, LocalDate today) {
     if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
       return this;
     }
     String key = run.digest() + FIRST;
+    Set<Concern> concerns =
+        terms.requiresNoise()
+            ? Set.of(Concern.NO_NOISE)
+            : isRepeat ? Set.of(Concern.RECOUNT) : Set.of();
     return concerns.isEmpty()
         ? without(key)
         : with(key, question(run, today, concerns, Map.of(), List.of(), Optional.empty()));
@@ -311,12 +367,13 @@ public record RunConsent(Map<String, Entry> entries) {
   /**
    * A setting of a run without differential privacy that is not the default.
    *
+   * @param meaning what the setting is, in a few words
    * @param before the value in the run that this one follows, or else the default
    */
-  public record Change(String key, String before, String now) {}
+  public record Change(String key, String meaning, String before, String now) {}
 
   /** Returns the non-default settings of a run without differential privacy. */
-  public List<Change> changedSettings(TrainingPlan run) {
+  List<Change> changedSettings(TrainingPlan run) {
     if (run.hasDifferentialPrivacy()) {
       return List.of();
     }
@@ -334,12 +391,16 @@ public record RunConsent(Map<String, Entry> entries) {
         .forEach(
             (key, now) ->
                 changes.add(
-                    new Change(key, agreed.getOrDefault(key, Recipe.usual(run, key)), now)));
+                    new Change(
+                        key,
+                        Recipe.meaning(key),
+                        agreed.getOrDefault(key, Recipe.usual(run, key)),
+                        now)));
     return changes;
   }
 
   /** Returns the keys of the settings that the question about a run's network names. */
-  public List<String> timingRisks(TrainingPlan run) {
+  List<String> timingRisks(TrainingPlan run) {
     return entry(run).map(Entry::timingRisks).orElse(List.of());
   }
 
@@ -363,6 +424,39 @@ public record RunConsent(Map<String, Entry> entries) {
 
   boolean isDeclined(TrainingPlan run) {
     return answer(run).equals(Optional.of(Answer.NO));
+  }
+
+  boolean isOnRecord(TrainingPlan run) {
+    return entry(run).isPresent();
+  }
+
+  /** Returns a copy with the other's current question about a run, unless this one has an entry. */
+  RunConsent withQuestionOf(RunConsent other, TrainingPlan run) {
+    return other
+        .entry(run)
+        .filter(_ -> !entries.containsKey(other.key(run)))
+        .map(entry -> with(other.key(run), entry))
+        .orElse(this);
+  }
+
+  boolean hasBegun(TrainingPlan run) {
+    return allows(run) || entries.containsKey(run.digest() + BEGUN);
+  }
+
+  RunConsent withBeginning(TrainingPlan run, LocalDate today) {
+    Entry note = question(run, today, Set.of(), Map.of(), List.of(), Optional.empty());
+    return hasBegun(run) ? this : with(run.digest() + BEGUN, note);
+  }
+
+  boolean hasDeclinedForm(TrainingPlan run) {
+    return entries.containsKey(run.digest() + FORM);
+  }
+
+  /** Stores a no to a run's whole form, or drops it. */
+  RunConsent withForm(TrainingPlan run, boolean agrees, LocalDate today) {
+    Entry no =
+        question(run, today, Set.of(), Map.of(), List.of(), Optional.empty()).with(Answer.NO);
+    return agrees ? without(run.digest() + FORM) : with(run.digest() + FORM, no);
   }
 
   RunConsent withAnswer(TrainingPlan run, boolean agrees) {

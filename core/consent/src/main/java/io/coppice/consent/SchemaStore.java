@@ -14,33 +14,20 @@ import java.util.Optional;
  * Reads a partner's data with the file formats and column types that the owner consented to. It
  * stores this {@link AgreedSchema} in the partner's directory.
  */
-public record SchemaStore(PartnerHome home) {
+record SchemaStore(PartnerHome home) {
 
   /** The code of the warning that the inferred schema could not be stored. */
   static final String UNSAVED = "schema-not-stored";
 
   /**
-   * Reads the data for an unattended service. The first read infers and stores the schema, and
-   * later reads must match it.
+   * Reads the data. Until the owner consents, the schema is inferred on every read. Columns added
+   * after the first training run need further consent.
    *
-   * @throws DataFormatException if the data have mistakes, or do not fit that schema
+   * @throws DataFormatException if the data have mistakes, or do not fit the agreed schema
    */
-  public Dataset readAgreed(Path path) {
-    return read(path, stored(), true);
-  }
-
-  /**
-   * Reads the data for an owner who is asked interactively. Until the owner consents, the schema is
-   * inferred on every read. Columns added after the first training run need further consent.
-   */
-  Dataset readAsked(Path path) {
-    return read(
-        path,
-        home.hasConsented() ? stored() : Optional.empty(),
-        !ConsentStore.preprocessing(home).isFirstOpen());
-  }
-
-  private Dataset read(Path path, Optional<AgreedSchema> before, boolean marksAdded) {
+  Dataset read(Path path) {
+    Optional<AgreedSchema> before = home.hasConsented() ? stored() : Optional.empty();
+    boolean marksAdded = !ConsentStore.preprocessing(home).isFirstOpen();
     Dataset data = Datasets.openAs(path, before);
     Optional<AgreedSchema> found = AgreedSchema.of(data, marksAdded);
     if (found.isEmpty()) {

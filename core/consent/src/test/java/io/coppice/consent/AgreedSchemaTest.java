@@ -387,13 +387,13 @@ class AgreedSchemaTest {
     assertThat(clinic.consent().state().preprocessing().isFirstOpen()).isFalse();
 
     for (int start = 0; start < 2; start++) {
-      clinic.consent().remember(run(data, spec), false);
+      Clinic.answerPreprocessing(clinic.consent(), run(data, spec), false);
       assertThat(decide(data, spec)).isNotInstanceOf(ConsentDecision.Join.class);
       assertThat(clinic.consent().state().preprocessing().isDeclined(run(data, spec))).isTrue();
       assertThat(clinic.consent().state().preprocessing().isFirstOpen()).isFalse();
     }
 
-    clinic.consent().remember(run(data, spec), true);
+    Clinic.answerPreprocessing(clinic.consent(), run(data, spec), true);
     assertThat(decide(data, spec)).isInstanceOf(ConsentDecision.Join.class);
   }
 
@@ -423,7 +423,7 @@ class AgreedSchemaTest {
     List<Feature> columns = List.of(Feature.Number.ofRange("cost", 0, 2000));
     DataSpec other = DataSpec.ofTable(Optional.of("mood"), List.of("ill", "well"), columns);
     assertThat(decide(data, other)).isInstanceOf(ConsentDecision.Ask.class);
-    clinic.consent().remember(run(data, other), true);
+    Clinic.answerPreprocessing(clinic.consent(), run(data, other), true);
     assertThat(decide(data, other)).isInstanceOf(ConsentDecision.Join.class);
 
     clinic.options("schema: {mood: unused}");

@@ -126,21 +126,50 @@ final class Clinic {
     return draft;
   }
 
+  /** The form of a run, and of the training that it may announce. */
+  ConsentForm form(TrainingPlan run, TrainingPlan... announced) {
+    return new ConsentForm(
+        run,
+        consent().state(),
+        new ConsentForm.Facts(
+            start(run), Stream.of(announced).findAny(), false, home.directory(), today));
+  }
+
+  /** Answers whatever a run asks now. */
+  void answer(TrainingPlan run, boolean yes) {
+    ConsentForm form = form(run);
+    if (consent().decide(run, new RunFacts.Review()) instanceof ConsentDecision.Ask ask
+        && ask.subject() == ConsentDecision.Subject.LIMIT
+        && !yes) {
+      consent().declineLimit(run);
+    } else {
+      consent()
+          .change(
+              yes ? form::accept : form.needsException() ? form::declineException : form::decline);
+    }
+  }
+
+  static void answerPreprocessing(ConsentPolicy owner, TrainingPlan run, boolean yes) {
+    owner.change(state -> state.with(state.preprocessing().withAnswer(run, yes)));
+  }
+
+  private RunFacts.Start start(TrainingPlan run) {
+    return new RunFacts.Start(
+        Optional.of(run),
+        Optional.empty(),
+        operatorSeries,
+        run.continuesFrom().isPresent() ? ancestry : RunFacts.Ancestry.UNVERIFIED);
+  }
+
   /** Lets the agent look at a run, whose link to an earlier one has been verified. */
   ConsentDecision decide(TrainingPlan run, String... ended) {
     LocalDataSource data = data();
-    RunFacts.Start verified =
-        new RunFacts.Start(
-            Optional.of(run),
-            Optional.empty(),
-            operatorSeries,
-            run.continuesFrom().isPresent() ? ancestry : RunFacts.Ancestry.UNVERIFIED);
     ConsentDecision decision =
         consent()
             .decide(
                 run,
                 new RunFacts.Data(
-                    verified,
+                    start(run),
                     Optional.of(data.schema()),
                     Optional.empty(),
                     Set.of(ended),

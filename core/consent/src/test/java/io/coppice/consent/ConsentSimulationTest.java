@@ -16,6 +16,7 @@ import io.coppice.testing.Definitions;
 import io.coppice.testing.Fuzzing;
 import io.coppice.testing.Partners;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -59,11 +60,11 @@ class ConsentSimulationTest {
   /** What the histories have reached. A partner that refuses everything must not pass. */
   private final Set<String> reached = new HashSet<>();
 
-  @ParameterizedTest(name = "the owner can be asked: {0}")
+  @ParameterizedTest(name = "a list answers for the owner: {0}")
   @ValueSource(booleans = {true, false})
-  void noHistoryBreaksAnInvariant(boolean canAsk) {
+  void noHistoryBreaksAnInvariant(boolean hasList) {
     for (long seed = Fuzzing.SEED; seed < Fuzzing.SEED + HISTORIES; seed++) {
-      History history = new History(seed, canAsk);
+      History history = new History(seed, hasList);
       for (int step = 0; step < STEPS; step++) {
         assertThatCode(history::step).as("seed %d, step %d", seed, step).doesNotThrowAnyException();
       }
@@ -77,6 +78,8 @@ class ConsentSimulationTest {
             "new cohort",
             "partial sum",
             "people wait",
+            "several clauses",
+            hasList ? "stale list" : "one clause",
             "BUDGET",
             "DECLINED",
             "RESTORED",
@@ -96,20 +99,14 @@ class ConsentSimulationTest {
   private final class History {
 
     private final Random random;
-    private final boolean canAsk;
+    private final boolean hasList;
     private final Iterator<ByteBuffer> keys = KEYS.iterator();
     private final List<Disk> backups = new ArrayList<>();
     private Disk disk = new Disk(new TreeMap<>(), new TreeMap<>());
 
     // The partner
-    private ConsentState state =
-        ConsentState.of(
-            new Terms(
-                new Terms.Asked("a", true, QuorumConsent.NONE),
-                false,
-                Terms.Weights.VERIFIED,
-                false,
-                Optional.of(new PrivacyBudget.Limit(LIMIT, false))));
+    private ConsentState state;
+    private int leastQuorum = QuorumConsent.ALL;
     private CohortHistory cohorts = new CohortHistory(DisclosureLimits.MIN_SAMPLES, Stream.of());
     private final Map<String, BitSet> joined = new HashMap<>();
     private final BitSet people = new BitSet();
@@ -117,6 +114,9 @@ class ConsentSimulationTest {
     // The books
     private final Set<Set<Partner>> agreed = new HashSet<>();
     private final Map<Set<Partner>, Integer> leastQuorums = new HashMap<>();
+    private final Set<Set<Partner>> refused = new HashSet<>();
+    private final Set<Set<Partner>> refusedQuorums = new HashSet<>();
+    private final Set<String> declinedRuns = new HashSet<>();
     private final Set<String> approved = new HashSet<>();
     private final Set<Partner> compared = new HashSet<>();
     private final Set<Partner> replaced = new HashSet<>();
@@ -127,9 +127,17 @@ class ConsentSimulationTest {
     private final Map<List<?>, Map<String, KeeperKeys>> blindedFor = new HashMap<>();
     private final Set<BitSet> summed = new HashSet<>();
 
-    History(long seed, boolean canAsk) {
+    History(long seed, boolean hasList) {
       this.random = new Random(SplitMix64.seed(seed));
-      this.canAsk = canAsk;
+      this.hasList = hasList;
+      state =
+          ConsentState.of(
+              new Terms(
+                  Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, hasList)),
+                  Terms.Runs.PRIVATE,
+                  Terms.Weights.VERIFIED,
+                  false,
+                  Optional.of(new PrivacyBudget.Limit(LIMIT, false))));
       List.of("a", "b", "c", "d").forEach(this::invite);
       people.set(0, 200);
       agree(invited());
@@ -145,7 +153,7 @@ class ConsentSimulationTest {
         case 4 -> restart();
         case 5 -> people.set(people.length(), people.length() + random.nextInt(60));
         case 6 -> people.clear(random.nextInt(people.length()));
-        case 7, 8 -> agree(invited());
+        case 7, 8 -> accept(invited());
         case 9, 10, 11, 12 -> define();
         case 13 -> state = state.withdrawn(random.nextInt(4) == 0);
         case 14 -> limitQuorum(any(List.of(3, 4, QuorumConsent.ALL)));
@@ -155,7 +163,7 @@ class ConsentSimulationTest {
           }
         }
       }
-      if (canAsk) { // it follows the relay's list
+      if (!hasList || random.nextBoolean()) { // the relay may hide a withdrawal that the list names
         noteDepartures(invited());
         Set<Partner> gone = state.sets().missingFrom(invited());
         state = gone.isEmpty() ? state : state.with(state.sets().with(Word.GONE, gone));
@@ -184,8 +192,21 @@ class ConsentSimulationTest {
       compared.stream().filter(partner -> !staying.contains(partner)).forEach(withdrawn::add);
     }
 
+    private void accept(Set<Partner> partners) {
+      if (hasList) {
+        copyList(partners);
+      } else {
+        agree(partners);
+      }
+    }
+
     /** The owner is careless: it may even agree to a key that it has replaced. */
     private void agree(Set<Partner> partners) {
+      state = state.with(Word.YES, partners);
+      noteAgreement(partners);
+    }
+
+    private void noteAgreement(Set<Partner> partners) {
       for (Partner newer : partners) {
         if (compared.add(newer)) {
           compared.stream()
@@ -193,48 +214,38 @@ class ConsentSimulationTest {
               .forEach(replaced::add);
         }
       }
-      if (canAsk) {
-        state = state.with(state.sets().with(Word.YES, partners));
-      } else {
-        Terms listed =
-            new Terms(
-                new Terms.Listed(partners, partners.size(), List.of()),
-                false,
-                Terms.Weights.VERIFIED,
-                true,
-                state.terms().limit());
-        setTerms(listed);
-        state = state.with(state.sets().withList(partners));
-        noteDepartures(partners);
-        restart();
-      }
       agreed.add(partners);
+      refused.remove(partners);
       withdrawn.removeAll(partners);
     }
 
-    private void limitQuorum(int least) {
-      leastQuorums.replaceAll((_, before) -> Math.max(before, least));
-      if (state.terms().peers() instanceof Terms.Asked owner) {
-        QuorumConsent answers = reread(owner.quorums().from(least, invited()), QuorumConsent.class);
-        setTerms(state.terms().with(new Terms.Asked("a", true, answers)));
-        leastQuorums.put(invited(), least);
-      } else if (state.terms().peers() instanceof Terms.Listed listed) {
-        setTerms(state.terms().with(new Terms.Listed(listed.partners(), least, List.of())));
-        leastQuorums.put(listed.partners(), least);
-        restart();
+    /** A list may be stale. It cannot bring back a key, or undo a no. */
+    private void copyList(Set<Partner> partners) {
+      List<Partner> former = compared.stream().filter(key -> !partners.contains(key)).toList();
+      PartnerList list =
+          reread(new PartnerList(List.copyOf(partners), List.of(), former), PartnerList.class);
+      state = list.applyTo(state, disk.invited.get("a"), leastQuorum);
+      withdrawn.addAll(former);
+      if (refused.contains(partners)
+          || partners.stream().anyMatch(key -> withdrawn.contains(key) || replaced.contains(key))) {
+        reached.add("stale list");
+      } else {
+        noteAgreement(partners);
+        acceptQuorumInAdvance(partners);
       }
     }
 
-    private void setTerms(Terms terms) {
-      state =
-          new ConsentState(
-              terms,
-              state.sets(),
-              state.lostRuns(),
-              state.preprocessing(),
-              state.runs(),
-              state.budget(),
-              state.isWithdrawn());
+    private void limitQuorum(int least) {
+      leastQuorum = least;
+      state = state.limitingQuorum(least);
+      leastQuorums.replaceAll((_, before) -> Math.max(before, least));
+      state.sets().agreed().forEach(this::acceptQuorumInAdvance);
+    }
+
+    private void acceptQuorumInAdvance(Set<Partner> partners) {
+      // A no to a quorum of three leaves the question about four open.
+      int least = refusedQuorums.contains(partners) ? Math.max(4, leastQuorum) : leastQuorum;
+      leastQuorums.merge(partners, least, Math::min);
     }
 
     private void restore(Disk backup) {
@@ -252,7 +263,7 @@ class ConsentSimulationTest {
     private void restart() {
       state =
           new ConsentState(
-              state.terms(),
+              state.terms().with(reread(state.terms().quorums(), QuorumConsent.class)),
               reread(state.sets(), PartnerSets.class),
               Set.copyOf(lost),
               state.preprocessing(),
@@ -333,7 +344,7 @@ class ConsentSimulationTest {
           .as("a second sum of round %d", round)
           .isEqualTo(keepers);
       assertThat(keepers).hasSizeGreaterThanOrEqualTo(3);
-      assertThat(!canAsk || keepers.containsKey("a")).as("its own keeper").isTrue();
+      assertThat(keepers).as("its own keeper").containsKey("a");
       reached.add(keepers.size() < run.keepers().size() ? "outage" : "no outage");
     }
 
@@ -352,6 +363,7 @@ class ConsentSimulationTest {
               LocalDate.EPOCH))) {
         return false;
       }
+      assertThat(declinedRuns).as("a declined run").doesNotContain(run.digest());
       joined.put(run.id(), run.hasDifferentialPrivacy() ? people : cohort());
       return true;
     }
@@ -381,23 +393,53 @@ class ConsentSimulationTest {
       state = decision.state();
       decision.objection().ifPresent(why -> reached.add(why.reason().name()));
       if (decision instanceof ConsentDecision.Ask ask) {
-        assertThat(canAsk).isTrue();
-        if (ask.subject() == ConsentDecision.Subject.RUN) { // this owner never raises its limit
-          boolean agrees = !run.hasDifferentialPrivacy() && random.nextInt(4) > 0;
-          state = state.with(state.runs().withAnswer(run, agrees));
-          if (agrees) {
-            approved.add(run.digest());
-          }
-        } else if (ask.subject() == ConsentDecision.Subject.QUORUM) {
-          reached.add("question about the quorum");
+        if (ask.subject() == ConsentDecision.Subject.LIMIT) { // this owner never raises its limit
+          state = state.with(state.runs().withAnswer(run, false));
+        } else if (hasList && random.nextBoolean()) {
+          copyList(run.members());
+        } else if (run.members().stream().allMatch(state::knows)
+            && state.sets().retired(run.members()).isEmpty()) {
+          answerForm(run);
         } else if (random.nextBoolean()) {
-          agree(ask.partners());
+          agree(run.members());
         } else {
-          agreed.remove(ask.partners());
-          state = state.with(state.sets().with(Word.NO, ask.partners()));
+          refuse(run.members());
+          state = state.with(Word.NO, run.members());
         }
       }
       return decision instanceof ConsentDecision.Join;
+    }
+
+    private void refuse(Set<Partner> partners) {
+      agreed.remove(partners);
+      refused.add(partners);
+    }
+
+    /** The books note only what the owner has been shown. */
+    private void answerForm(TrainingPlan run) {
+      var facts =
+          new ConsentForm.Facts(
+              RunFacts.Start.UNCHECKED, Optional.empty(), false, Path.of(""), LocalDate.EPOCH);
+      ConsentForm form = new ConsentForm(run, state, facts);
+      boolean yes = random.nextInt(4) > 0;
+      state = yes ? form.accept(state) : form.decline(state);
+      reached.add(form.clauses().size() > 1 ? "several clauses" : "one clause");
+      if (yes) {
+        declinedRuns.remove(run.digest());
+      } else if (form.clauses().size() > 1) {
+        declinedRuns.add(run.digest());
+      }
+      for (Clause clause : form.clauses()) {
+        switch (clause) {
+          case Clause.OtherPartners _ when yes -> noteAgreement(run.members());
+          case Clause.OtherPartners _ -> refuse(run.members());
+          case Clause.Quorum asked when yes ->
+              leastQuorums.merge(run.members(), asked.quorum(), Math::min);
+          case Clause.Quorum _ -> refusedQuorums.add(run.members());
+          case Clause.UnusualSettings _ when yes -> approved.add(run.digest());
+          default -> {}
+        }
+      }
     }
 
     private void checkSum(TrainingPlan run) {
@@ -409,7 +451,7 @@ class ConsentSimulationTest {
       reached.add(run.hasDifferentialPrivacy() ? "noisy sum" : "exact sum");
       if (!run.hasDifferentialPrivacy()) {
         assertThat(agreed).contains(run.partners());
-        assertThat(!canAsk || approved.contains(run.digest())).as("an unusual recipe").isTrue();
+        assertThat(approved).as("an unusual recipe").contains(run.digest());
         BitSet cohort = joined.get(run.id());
         for (BitSet earlier : summed) {
           BitSet difference = (BitSet) cohort.clone();

@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -65,7 +64,7 @@ class FreeHistogramsTest {
     TrainingPlan second = clinic.histograms("second");
     assertThat(clinic.decide(second, "first")).isInstanceOf(Ask.class);
     assertThat(send(second, 1)).isInstanceOf(Refuse.class);
-    clinic.consent().rememberRun(second, true);
+    clinic.answer(second, true);
     give(second);
 
     assertThat(clinic.decide(clinic.histograms("third"))).isInstanceOf(Ask.class);
@@ -121,7 +120,7 @@ class FreeHistogramsTest {
     clinic.home.rememberNoise(true);
     TrainingPlan run = clinic.histograms("first");
     assertThat(clinic.decide(run)).isInstanceOf(Ask.class);
-    clinic.consent().rememberRun(run, true);
+    clinic.answer(run, true);
     give(run);
 
     assertThat(spent()).isEqualTo(GaussianAccountant.muSquared(run.definition()));
@@ -133,7 +132,7 @@ class FreeHistogramsTest {
     TrainingPlan run = clinic.histograms("a-statistics");
     for (boolean answer : List.of(true, false)) {
       assertThat(clinic.decide(run)).isInstanceOf(Ask.class);
-      clinic.consent().rememberRun(run, answer);
+      clinic.answer(run, answer);
     }
 
     assertThat(clinic.decide(clinic.run("a"))).isInstanceOf(Ask.class);
@@ -147,35 +146,5 @@ class FreeHistogramsTest {
 
     run.getPrivacy().setEpsilon(null);
     assertThat(DefinitionValidator.fault(run).orElseThrow()).contains("needs privacy.epsilon");
-  }
-
-  @Test
-  void anAgentWithOptionsRepeatsOnlyNamedRuns() {
-    Terms terms =
-        new Terms(
-            new Terms.Anybody(3),
-            true,
-            Terms.Weights.ANY,
-            true,
-            Optional.empty(),
-            50,
-            Optional.of(PrivacyBudget.Limit.NONE),
-            Optional.of(List.of("named")));
-    ConsentPolicy agent =
-        ConsentPolicy.of(terms, Optional.empty(), Optional.of(clinic.home.file("agent.budget")));
-    RunFacts data =
-        new RunFacts.Data(
-            RunFacts.Start.UNCHECKED,
-            Optional.empty(),
-            Optional.empty(),
-            Set.of(),
-            false,
-            0,
-            clinic.today);
-
-    assertThat(agent.decide(clinic.histograms("first"), data)).isInstanceOf(Join.class);
-    assertThat(agent.decide(clinic.histograms("second"), data)).isInstanceOf(Refuse.class);
-    assertThat(agent.decide(clinic.histograms("named"), data)).isInstanceOf(Join.class);
-    assertThat(agent.decide(clinic.histograms("named", "seed=1"), data)).isInstanceOf(Refuse.class);
   }
 }

@@ -108,7 +108,7 @@ class OlderDirectoryTest {
     Files.writeString(file, Files.readString(file).replace("\"first\"", "\"no\""));
     assertThat(ConsentStore.preprocessing(home).isDeclined(run)).isTrue();
 
-    new ConsentPolicy(home).remember(run, true);
+    Clinic.answerPreprocessing(new ConsentPolicy(home), run, true);
     assertThat(ConsentStore.preprocessing(home).allows(run)).isTrue();
   }
 }

@@ -22,7 +22,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -190,9 +189,9 @@ class OtherPartnersTest {
     owner.remember(PartnerSets.Word.YES, set("a b c d e"));
     assertThat(withQuorum(4, "a b c d e")).isEqualTo("UNANSWERED");
 
-    owner.rememberQuorum(keptBy("a b", "a b c d e", 4, false), true);
+    answerQuorum("a b c d e", 4, true);
     assertThat(withQuorum(3, "a b c d e")).isEqualTo("UNANSWERED");
-    owner.rememberQuorum(keptBy("a b", "a b c d e", 3, false), false);
+    answerQuorum("a b c d e", 3, false);
     assertThat(withQuorum(3, "a b c d e")).isEqualTo("DECLINED");
     assertThat(withQuorum(4, "a b c d e")).isEqualTo("yes");
 
@@ -247,19 +246,14 @@ class OtherPartnersTest {
   }
 
   @Test
-  void aServiceWithoutATerminalNeedsItsOwnersQuorum() throws InterruptedException {
-    IntFunction<ConsentPolicy> keeper =
-        quorum ->
-            ConsentPolicy.of(Terms.TRIAL.with(new Terms.Listed(set("a b c d"), quorum, List.of())));
+  void theOptionOverridesNoRefusal() {
+    answerQuorum("a b c d", 3, false);
+    assertThat(owner.limitQuorum(3)).isFalse();
+    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
+  }
 
-    owner = ConsentPolicy.of(Terms.TRIAL.with(new Terms.Anybody(QuorumConsent.ALL)));
-    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
-    owner = keeper.apply(QuorumConsent.ALL);
-    assertThat(withQuorum(3, "a b c d")).isEqualTo("DECLINED");
-    owner = keeper.apply(3);
-    assertThat(withQuorum(3, "a b c d")).isEqualTo("yes");
-    assertThat(outcome(keeper.apply(3).decideStart(null, run("a b c", false))))
-        .isEqualTo("DECLINED");
+  private void answerQuorum(String members, int quorum, boolean yes) {
+    owner.change(state -> state.with(state.terms().quorums().with(set(members), quorum, yes)));
   }
 
   @Test

@@ -214,9 +214,9 @@ class PreprocessingConsentTest {
         .singleElement()
         .asString()
         .contains(shown);
-    restarted.consent.remember(other, false);
+    Clinic.answerPreprocessing(restarted.consent, other, false);
     assertThat(answer(restarted, other)).isEqualTo("CONSENT");
-    restarted.consent.remember(other, true);
+    Clinic.answerPreprocessing(restarted.consent, other, true);
     assertThat(answer(restarted, other)).isEqualTo("joins");
     assertThat(answer(restarted, run(USUAL, "privacy.epsilon=1"))).isEqualTo("joins");
   }
@@ -247,7 +247,7 @@ class PreprocessingConsentTest {
     assertThat(answer(data, run(crafted))).isEqualTo("UNANSWERED");
     assertThat(new ConsentPolicy(home("a")).state().preprocessing().changes(run(crafted)))
         .contains("It leaves out your class ill.");
-    new ConsentPolicy(home("a")).remember(run(crafted), false);
+    Clinic.answerPreprocessing(new ConsentPolicy(home("a")), run(crafted), false);
     assertThat(answer(data, run(crafted, "privacy.epsilon=1"))).isEqualTo("joins");
   }
 
@@ -256,7 +256,7 @@ class PreprocessingConsentTest {
     Site data = partner("a", rows(125, 31));
     for (String limit : List.of("0.247", "0.249")) {
       TrainingPlan run = run(USUAL.replace("[ill, well]", "[nobody, well], left-out: " + limit));
-      new ConsentPolicy(home("a")).remember(run, true);
+      Clinic.answerPreprocessing(new ConsentPolicy(home("a")), run, true);
       assertThat(answer(data, run)).isEqualTo("joins");
     }
   }
@@ -322,7 +322,7 @@ class PreprocessingConsentTest {
     Site data = counted(rows(100, 30));
     assertThat(answer(data, run(USUAL))).isEqualTo("joins");
     assertThat(steered(data, withMean(51))).isEqualTo("UNANSWERED");
-    new ConsentPolicy(home("a")).remember(statistics(), true);
+    Clinic.answerPreprocessing(new ConsentPolicy(home("a")), statistics(), true);
     assertThat(steered(data, withMean(51))).as("an open question").isEqualTo("UNANSWERED");
     assertThat(steered(data, withMean(52))).isEqualTo("joins");
     assertThat(steered(data, withMean(53))).isEqualTo("UNANSWERED");
@@ -427,8 +427,8 @@ class PreprocessingConsentTest {
       String what = "seed " + seed + ": " + definition;
       assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
       answers.add(answer(with, run));
-      new ConsentPolicy(home("with" + seed)).remember(run, true);
-      new ConsentPolicy(home("without" + seed)).remember(run, true);
+      Clinic.answerPreprocessing(new ConsentPolicy(home("with" + seed)), run, true);
+      Clinic.answerPreprocessing(new ConsentPolicy(home("without" + seed)), run, true);
       assertThat(answer(with, run)).as(what).isEqualTo(answer(without, run));
       if (answer(with, run).equals("joins")) {
         assertThat(samples(without, run).size()).as("the work, " + what).isEqualTo(rows.size());
@@ -469,7 +469,7 @@ class PreprocessingConsentTest {
   void aFreshYesToStatisticsCoversOnePreprocessingDespiteADamagedAnswer() throws IOException {
     home("a").subdirectory("readings");
     home("a").write(PreprocessingConsent.file(statistics()), "garbage");
-    new ConsentPolicy(home("a")).remember(statistics(), true);
+    Clinic.answerPreprocessing(new ConsentPolicy(home("a")), statistics(), true);
     Site site = counted(rows(100, 30));
 
     assertThat(steered(site, USUAL)).isEqualTo("joins");
@@ -489,7 +489,7 @@ class PreprocessingConsentTest {
     site.consent.renew();
     assertThat(answer(site, run(USUAL))).isEqualTo("CONSENT");
     assertThat(answer(site, run(withMean(52), "privacy.epsilon=1"))).isEqualTo("UNANSWERED");
-    site.consent.remember(run(USUAL), true);
+    Clinic.answerPreprocessing(site.consent, run(USUAL), true);
     assertThat(answer(site, run(USUAL))).isEqualTo("joins");
   }
 
@@ -542,8 +542,7 @@ class PreprocessingConsentTest {
                     List.of(new SchemaDifference.FewColumns(1)),
                     Optional.of("cd"),
                     false)));
-    ConsentStore store =
-        new ConsentStore(() -> Terms.TRIAL, Optional.of(home("a")), Optional.empty());
+    ConsentStore store = new ConsentStore(() -> Terms.TRIAL, Optional.of(home("a")));
 
     store.write(store.read(), store.read().with(consent));
     assertThat(store.read().preprocessing()).isEqualTo(consent);

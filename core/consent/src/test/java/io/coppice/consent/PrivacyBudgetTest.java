@@ -31,19 +31,6 @@ class PrivacyBudgetTest {
 
   private record Agent(ConsentPolicy consent) {
 
-    Agent(String limit, Path file) {
-      this(
-          ConsentPolicy.of(
-              new Terms(
-                  new Terms.Anybody(3),
-                  true,
-                  Terms.Weights.ANY,
-                  true,
-                  Optional.ofNullable(limit).map(PrivacyBudget.Limit::parse)),
-              Optional.empty(),
-              Optional.of(file)));
-    }
-
     void reserve(TrainingPlan run, String... ended) {
       consent
           .decide(
@@ -65,7 +52,16 @@ class PrivacyBudgetTest {
   }
 
   private Agent budget(String limit) {
-    return new Agent(limit, directory.resolve("budget.txt"));
+    Terms terms =
+        new Terms(
+            Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, false)),
+            Terms.Runs.ALL,
+            Terms.Weights.ANY,
+            true,
+            Optional.ofNullable(limit).map(PrivacyBudget.Limit::parse));
+    ConsentPolicy owner = ConsentPolicy.of(terms, Optional.of(new PartnerHome("a", directory)));
+    owner.remember(PartnerSets.Word.YES, run("r", 1).members());
+    return new Agent(owner);
   }
 
   private TrainingPlan run(String id, double epsilon) {
@@ -85,16 +81,15 @@ class PrivacyBudgetTest {
     TrainingPlan first = run("tumours-1", 8);
     budget("8").reserve(first);
     assertThatThrownBy(() -> budget("8").reserve(run("tumours-2", 8)))
-        .hasMessageStartingWith(
-            "Run tumours-2 needs epsilon 8. Together with tumours-1 that is 12.3, and you allow 8");
+        .hasMessage("Run tumours-2 waits: you have not raised your limit for epsilon to 12.3.");
     budget("8").spend(first, keepers(1), 4);
     budget("8").reserve(first);
     assertThatThrownBy(() -> budget("8").reserve(run("small", 0.1)))
-        .hasMessageContaining("you allow 8");
+        .hasMessageContaining("raised your limit");
 
     // Half of the rounds leave epsilon 5.3.
     assertThatThrownBy(() -> budget("8").reserve(run("large", 5.4), "tumours-1"))
-        .hasMessageContaining("you allow 8");
+        .hasMessageContaining("raised your limit");
     budget("8").reserve(run("fits", 5.2), "tumours-1");
     // The operator has lied about the end.
     assertThatThrownBy(() -> budget("8").spend(first, keepers(1), 5))
@@ -112,7 +107,7 @@ class PrivacyBudgetTest {
     assertThatThrownBy(() -> budget("8").spend(run, keepers(1), 10))
         .hasMessageContaining("you allow 8");
     assertThatThrownBy(() -> budget("8").reserve(run("r", 1), "r"))
-        .hasMessageContaining("Together with r ");
+        .hasMessageContaining("raised your limit");
     budget("none").spend(run, keepers(2), 0);
   }
 
@@ -124,7 +119,7 @@ class PrivacyBudgetTest {
       budget("8").spend(run, keepers(month), 9);
     }
     assertThatThrownBy(() -> budget("8").reserve(run("month-13", 1.9), "month-12"))
-        .hasMessageContaining("and 7 more");
+        .hasMessageContaining("raised your limit");
   }
 
   @Test
@@ -132,13 +127,13 @@ class PrivacyBudgetTest {
     TrainingPlan bare = TrainingPlan.of(Definitions.run("bare").build(), 0);
     budget(null).reserve(bare);
     budget("8").reserve(bare);
-    assertThat(directory).isEmptyDirectory();
+    assertThat(directory.resolve("budget.txt")).doesNotExist();
     assertThatThrownBy(() -> budget("always").reserve(bare))
         .hasMessageContaining("differential privacy in every run");
     assertThatThrownBy(() -> budget(null).reserve(run("r", 1)))
-        .hasMessageContaining("not set a limit");
+        .hasMessageContaining("raised your limit");
     assertThatThrownBy(() -> budget("3 always").reserve(run("r", 8)))
-        .hasMessage("Run r needs epsilon 8, and you allow 3 (--max-epsilon).");
+        .hasMessageContaining("raised your limit for epsilon to 8");
     assertThat(Stream.of("0", "0.0", "-1", "NaN", "yes", "1e9", "always 3"))
         .allSatisfy(
             text ->

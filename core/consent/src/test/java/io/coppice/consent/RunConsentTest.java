@@ -53,7 +53,7 @@ class RunConsentTest {
   }
 
   private void agree(TrainingPlan run) {
-    clinic.consent().rememberRun(run, true);
+    clinic.answer(run, true);
     assertThat(question(run)).isEmpty();
   }
 
@@ -73,10 +73,11 @@ class RunConsentTest {
   @Test
   void aQuestionNamesWhatHasChangedAndOnlyItsRisks() {
     clinic.home.rememberNoise(false);
-    TrainingPlan first = clinic.run("first", "rounds=36");
+    TrainingPlan first = clinic.run("first", "training.batch=36");
     assertThat(question(first)).containsExactly(SETTINGS);
     assertThat(clinic.consent().state().runs().changedSettings(first))
-        .containsExactly(new RunConsent.Change("rounds", "30 or 50", "36"));
+        .containsExactly(
+            new RunConsent.Change("training.batch", "Samples per step", "10, 20, 50 or 100", "36"));
     assertThat(Recipe.risks(first)).isEmpty();
     agree(first);
 
@@ -84,12 +85,18 @@ class RunConsentTest {
         clinic.next("next", first, "rounds=90", "training.batch=500", "training.local-steps=1");
     assertThat(clinic.consent().state().runs().changedSettings(next))
         .contains(
-            new RunConsent.Change("rounds", "36", "90"),
-            new RunConsent.Change("training.batch", "10, 20, 50 or 100", "500"));
+            new RunConsent.Change("rounds", "Number of rounds", "at most 50", "90"),
+            new RunConsent.Change("training.batch", "Samples per step", "36", "500"));
     assertThat(Recipe.risks(next))
         .containsExactly(Recipe.Risk.LARGE_BATCH, Recipe.Risk.FEW_STEPS, Recipe.Risk.LONG_TRAINING);
     assertThat(Recipe.risks(clinic.run("wide", "model.width=128")))
         .containsExactly(Recipe.Risk.OTHER_NETWORK);
+  }
+
+  @Test
+  void fewerRoundsNeedNoQuestion() {
+    clinic.home.rememberNoise(false);
+    assertThat(question(clinic.run("short", "rounds=24"))).isEmpty();
   }
 
   @Test
@@ -127,7 +134,7 @@ class RunConsentTest {
         .extracting(change -> change.key() + "=" + change.now())
         .contains(settings[0]);
 
-    clinic.consent().rememberRun(probe, false);
+    clinic.answer(probe, false);
     assertThat(clinic.decide(probe).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.CONSENT);
     assertThat(clinic.consent().hasAgreedTo(probe)).isFalse();
@@ -137,13 +144,13 @@ class RunConsentTest {
   @Test
   void aYesCoversOneFreshStartAndItsSeries() {
     clinic.home.rememberNoise(false);
-    TrainingPlan first = clinic.run("first", "rounds=20");
+    TrainingPlan first = clinic.run("first", "rounds=60");
     assertThat(question(first)).containsExactly(SETTINGS);
     agree(first);
     assertThat(question(clinic.next("second", first))).isEmpty();
     clinic.today = clinic.today.plusMonths(1);
-    assertThat(question(clinic.next("longer", first, "rounds=21"))).containsExactly(SETTINGS);
-    assertThat(question(clinic.run("again", "rounds=20"))).containsExactly(SETTINGS, FRESH_START);
+    assertThat(question(clinic.next("longer", first, "rounds=61"))).containsExactly(SETTINGS);
+    assertThat(question(clinic.run("again", "rounds=60"))).containsExactly(SETTINGS, FRESH_START);
     assertThat(question(clinic.run("usual", "seed=1"))).containsExactly(FRESH_START);
   }
 
@@ -211,7 +218,7 @@ class RunConsentTest {
     TrainingPlan second = clinic.run("second", "privacy.epsilon=8");
     assertThat(question(second)).containsExactly(BUDGET);
     assertThat(clinic.consent().state().runs().neededLimit(second)).contains("12.3");
-    clinic.consent().rememberRun(second, false);
+    clinic.answer(second, false);
     assertThat(clinic.decide(second).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.BUDGET);
     clinic.home.rememberLimit("12.3");
@@ -245,7 +252,7 @@ class RunConsentTest {
                         Weights.full(seeded.layout(), seeded.initialParameters()))));
     assertThat(question(slow)).containsExactly(WEIGHTS);
     assertThat(clinic.home.lines(PartnerHome.BUDGET)).as("nothing is reserved").isEmpty();
-    clinic.consent().rememberRun(slow, false);
+    clinic.answer(slow, false);
     assertThat(clinic.decide(slow).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.CONSENT);
     agree(slow);
@@ -257,7 +264,7 @@ class RunConsentTest {
     clinic.home.rememberLimit("0.5");
     TrainingPlan wide = clinic.run("wide", NOISE, "model.network=mlp");
     assertThat(question(wide)).containsExactly(SETTINGS);
-    clinic.consent().rememberRun(wide, true);
+    clinic.answer(wide, true);
     assertThat(question(wide)).containsExactly(BUDGET);
     clinic.home.rememberLimit("8");
     assertThat(question(wide)).isEmpty();

@@ -50,10 +50,17 @@ public final class ClusterOptions extends BrokerOptions {
   @Option(names = "--topic-prefix", paramLabel = "TEXT")
   private String topicPrefix;
 
+  /** The relay of an invitation, which overrules options and environment. */
+  private Optional<ClusterConfig> invited = Optional.empty();
+
   /** A request to the brokers. */
   @FunctionalInterface
   public interface Question<T> {
     T ask(Admin admin) throws ExecutionException, InterruptedException;
+  }
+
+  public void useRelay(ClusterConfig relay) {
+    invited = Optional.of(relay);
   }
 
   /**
@@ -62,6 +69,9 @@ public final class ClusterOptions extends BrokerOptions {
    * @throws UserError if an option is wrong
    */
   public ClusterConfig config() {
+    if (invited.isPresent()) {
+      return invited.get();
+    }
     String prefix =
         value(topicPrefix, "COPPICE_TOPIC_PREFIX")
             .or(
@@ -76,8 +86,8 @@ public final class ClusterOptions extends BrokerOptions {
   }
 
   /** Whether the log is reached through a relay. */
-  private boolean isRelayed() {
-    return brokers().startsWith("https://");
+  public boolean isRelayed() {
+    return invited.isPresent() || brokers().startsWith("https://");
   }
 
   private String registry() {

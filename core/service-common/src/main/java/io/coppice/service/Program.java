@@ -32,7 +32,7 @@ public abstract class Program implements Callable<Integer> {
       defaultValue = "" + HealthServer.DEFAULT_PORT)
   private int httpPort;
 
-  @Option(names = "--http-host", order = 101, paramLabel = "ADDRESS", defaultValue = "0.0.0.0")
+  @Option(names = "--http-host", order = 101, paramLabel = "ADDRESS")
   private String httpHost;
 
   @Spec private CommandSpec spec;
@@ -58,6 +58,11 @@ public abstract class Program implements Callable<Integer> {
   /** Whether to stop the service, and start a new one once the cluster answers again. */
   protected boolean mustReconnect(EventLog log) throws InterruptedException {
     return false;
+  }
+
+  /** The address on which health and metrics are served, unless an option names one. */
+  protected String defaultHttpHost() {
+    return "0.0.0.0";
   }
 
   /** What serves health and metrics for the program of this name. */
@@ -87,7 +92,8 @@ public abstract class Program implements Callable<Integer> {
    * @return false if the service has failed for good
    */
   private boolean serve(StopSignal stop) throws Exception {
-    try (HealthServer operations = HealthServer.open(httpHost, httpPort, listener(spec.name()))) {
+    String address = httpHost != null ? httpHost : defaultHttpHost();
+    try (HealthServer operations = HealthServer.open(address, httpPort, listener(spec.name()))) {
       EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
       try (Service service = start(log, operations.meters())) {
         operations.show(spec.name(), service::health);

@@ -22,4 +22,9 @@ public interface Approver {
    *     true, the question is asked again when the partner restarts
    */
   Optional<Boolean> approve(Question question);
+
+  /**
+   * Is told of a question that the owner has answered with yes in advance, by a file or an option.
+   */
+  default void noteAnswered(Question question) {}
 }

@@ -1,5 +1,6 @@
 package io.coppice.partner;
 
+import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.NoPeopleClaim;
 import io.coppice.protocol.relay.NoiseTerms;
@@ -34,6 +35,26 @@ final class DataQuestions {
     this.say = say;
   }
 
+  /**
+   * Confirms {@code people: none} for the present columns, unless the owner has ever answered that
+   * question. So an option that stays in a service's command cannot confirm other columns.
+   *
+   * @throws UserError if there is nothing to confirm
+   */
+  void confirmNoPeopleOnce() {
+    if (home.hasAnsweredAboutPeople()) {
+      return;
+    }
+    NoPeopleClaim claim =
+        home.claim()
+            .orElseThrow(
+                () ->
+                    UserError.badInput(
+                        "--no-people confirms the line 'people: none' in data.yaml, but your data have none."));
+    approver.noteAnswered(new Question.NoPeople(claim, false));
+    home.confirmNoPeople(claim, false);
+  }
+
   /** Asks what is open, and returns whether there was any question. */
   boolean ask() {
     int before = asked.size();
@@ -65,7 +86,11 @@ final class DataQuestions {
     if (!asked.add(subject)) {
       return;
     }
-    if (approver.approve(question).orElse(false)) {
+    Optional<Boolean> answer = approver.approve(question);
+    if (answer.isPresent() && question instanceof Question.NoPeople) {
+      home.notePeopleAnswered();
+    }
+    if (answer.orElse(false)) {
       store.run();
     } else {
       say.accept(otherwise);

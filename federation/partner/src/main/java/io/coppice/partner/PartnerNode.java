@@ -13,6 +13,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerList;
 import io.coppice.consent.PrivacyBudget;
 import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
@@ -35,8 +36,10 @@ import io.coppice.protocol.relay.Traffic;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.LogKeys;
+import io.coppice.schemas.Partner;
 import io.coppice.service.PeriodicTasks;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -134,7 +137,8 @@ public final class PartnerNode implements AutoCloseable {
       Supplier<EventLog> reconnect,
       NoiseTermsReporter terms,
       Questions questions,
-      DataQuestions aboutData) {}
+      DataQuestions aboutData,
+      PartnerListWatcher list) {}
 
   /**
    * Prepares a {@link PartnerNode}. Settings described as "remembered" are stored in the partner's
@@ -154,6 +158,8 @@ public final class PartnerNode implements AutoCloseable {
     private Optional<Boolean> trustsOperator = Optional.empty();
     private Optional<Boolean> runsKeeper = Optional.empty();
     private Optional<Integer> quorum = Optional.empty();
+    private Optional<Optional<Path>> partnerList = Optional.empty();
+    private boolean confirmsNoPeople;
     private Approver approver = Approver.NOBODY;
     private Consumer<PartnerEvent> listener =
         event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
@@ -275,8 +281,8 @@ public final class PartnerNode implements AutoCloseable {
     }
 
     /**
-     * Answers {@link Question.Quorum} in advance, for the partners that the owner has agreed to so
-     * far. It is remembered.
+     * Accepts {@link Clause.Quorum} in advance, for the partners that the owner has agreed to so
+     * far, and for those of {@link #partners}. It overrides no refusal. It is remembered.
      *
      * @param least the fewest partners in a sum without noise, such as {@code 3}. {@code all} takes
      *     back each earlier yes
@@ -284,6 +290,28 @@ public final class PartnerNode implements AutoCloseable {
      */
     public Builder quorum(String least) {
       quorum = Optional.of(QuorumConsent.parse(least));
+      return this;
+    }
+
+    /**
+     * Lets a file from {@link #writePartners} answer in advance, for exactly its keys, partners and
+     * keepers. It also gives the first consent, {@link Question.Participation}, and overrides no
+     * refusal. The node waits for the file, and reads it again when it changes. It is remembered.
+     *
+     * @param file empty to forget it. A file from the operator proves nothing, because the operator
+     *     could have invented its keys
+     */
+    public Builder partners(Optional<Path> file) {
+      partnerList = Optional.of(file);
+      return this;
+    }
+
+    /**
+     * Answers {@link Question.NoPeople} with yes for the data's present columns, unless the owner
+     * has ever answered it. It does not make differential privacy optional.
+     */
+    public Builder confirmNoPeople() {
+      confirmsNoPeople = true;
       return this;
     }
 
@@ -302,6 +330,7 @@ public final class PartnerNode implements AutoCloseable {
             home.partner());
       }
       runsKeeper.ifPresent(runsOne -> home.remember(PartnerHome.KEEPER, runsOne));
+      partnerList.ifPresent(home::rememberPartnerList);
       quorum.ifPresent(new ConsentPolicy(home)::limitQuorum);
       maxEpsilon.ifPresent(home::rememberLimit);
       requiresNoise.ifPresent(home::rememberNoise);
@@ -316,7 +345,7 @@ public final class PartnerNode implements AutoCloseable {
      *     does not agree
      */
     public PartnerNode start() throws InterruptedException {
-      PartnerNode node = open();
+      PartnerNode node = open(/* awaitsList= */ true);
       node.takePart();
       return node;
     }
@@ -324,7 +353,7 @@ public final class PartnerNode implements AutoCloseable {
     /**
      * Asks the owner the open questions, without joining any run. If a partner is running in the
      * same directory, it picks up the answers. If none is, this method waits and fails like {@link
-     * #start}.
+     * #start}, but does not wait for the file of {@link #partners}.
      *
      * @return whether a run or a new partner needed an answer
      */
@@ -332,16 +361,48 @@ public final class PartnerNode implements AutoCloseable {
       if (home.hasConsented() && home.isInUse()) {
         rememberAnswers();
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
-        Consumer<String> say = line -> listener.accept(new PartnerEvent.Notice(line));
-        boolean wasOpen = new DataQuestions(home, approver, say).ask();
-        return new Questions(home, log, approver, say).askAbout(TrainingPlans.all(log)) || wasOpen;
+        OwnerMessages owner = new OwnerMessages(home, listener);
+        boolean wasOpen = askAboutData(new DataQuestions(home, approver, owner::mention));
+        return new Questions(home, log, approver, owner).askAbout(TrainingPlans.all(log))
+            || wasOpen;
       }
-      try (PartnerNode node = open()) {
-        return node.relay.questions().askAbout(TrainingPlans.all(node.log));
+      try (PartnerNode node = open(/* awaitsList= */ false)) {
+        return home.hasConsented() && node.relay.questions().askAbout(TrainingPlans.all(node.log));
       }
     }
 
-    private PartnerNode open() throws InterruptedException {
+    private boolean askAboutData(DataQuestions questions) {
+      if (confirmsNoPeople) {
+        questions.confirmNoPeopleOnce();
+      }
+      return questions.ask();
+    }
+
+    /**
+     * Writes the coalition's present members for {@link #partners}. The approver is asked about
+     * them unless the owner has agreed to them before. A partner may be running in the directory.
+     *
+     * @param keepers the names of the members to rely on; empty for those that this owner relies
+     *     on, or else for the keepers without data
+     * @return what was written
+     * @throws UserError if the owner has not joined, or does not agree to the members
+     */
+    public PartnerList writePartners(Path file, Optional<List<String>> keepers) throws IOException {
+      if (!home.hasConsented()) {
+        throw UserError.failed(
+            "You have compared no fingerprints in %s yet: run 'coppice join' in a terminal first.",
+            home.directory());
+      }
+      EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
+      Set<Partner> members =
+          new Questions(home, log, approver, new OwnerMessages(home, listener)).agreedMembers();
+      PartnerList list =
+          UserError.reading("--keepers", () -> PartnerList.of(home.sets(), members, keepers));
+      list.write(file);
+      return list;
+    }
+
+    private PartnerNode open(boolean awaitsList) throws InterruptedException {
       if (trainer.isPresent() ? data.isPresent() : allowsOpenRuns) {
         throw UserError.badInput(
             "Give either data or a trainer; only a trainer can join open runs.");
@@ -360,26 +421,30 @@ public final class PartnerNode implements AutoCloseable {
                           "Partner %s is running already, in %s: stop it first.",
                           home.partner(), home.directory()));
       try {
-        return open(lock, home.member(invitation, proxy));
+        return open(lock, home.member(invitation, proxy), awaitsList);
       } catch (InterruptedException | RuntimeException e) {
         Failures.closeQuietly(lock, "the directory's lock");
         throw e;
       }
     }
 
-    private PartnerNode open(LockFile lock, Membership member) throws InterruptedException {
+    private PartnerNode open(LockFile lock, Membership member, boolean awaitsList)
+        throws InterruptedException {
       try {
         rememberAnswers();
         LocalSetup setup = prepare();
         DataQuestions aboutData = new DataQuestions(home, approver, setup.owner()::mention);
-        aboutData.ask();
+        askAboutData(aboutData);
         if (trainer.filter(Trainer::hasOwnLoop).isPresent()
             && setup.consent().state().terms().requiresNoise()) {
           throw UserError.badInput(
               "You require differential privacy, which your own loop cannot give: pass loss= instead of train=.");
         }
         Connection relay = connect(setup, member, aboutData);
-        askForConsent(setup, relay.questions());
+        var _ = relay.list().look(); // before any question that it may answer
+        if (awaitsList || home.hasConsented() || home.partnerList().isEmpty()) {
+          askForConsent(setup, relay);
+        }
         return new PartnerNode(lock, setup, relay);
       } catch (InterruptedException | RuntimeException e) {
         RelayTransport.release(member.cluster());
@@ -403,8 +468,14 @@ public final class PartnerNode implements AutoCloseable {
       EventLog log = awaitRelay(connection, setup.owner()).sharingLedger();
       NoiseTermsReporter terms = new NoiseTermsReporter(home, setup.consent(), log, setup.data());
       terms.reportIfChanged(Set.of());
-      Questions questions = new Questions(home, log, approver, setup.owner()::mention);
-      return new Connection(log, connection, terms, questions, aboutData);
+      Questions questions = new Questions(home, log, approver, setup.owner());
+      return new Connection(
+          log,
+          connection,
+          terms,
+          questions,
+          aboutData,
+          new PartnerListWatcher(home, setup.owner()));
     }
 
     private static EventLog awaitRelay(Supplier<EventLog> connection, OwnerMessages owner)
@@ -423,9 +494,10 @@ public final class PartnerNode implements AutoCloseable {
       }
     }
 
-    private void askForConsent(LocalSetup setup, Questions questions) throws InterruptedException {
-      questions.askFirst(allowsOpenRuns, trainer.isPresent());
-      quorum.ifPresent(setup.consent()::limitQuorum); // a first start knows its partners only now
+    private void askForConsent(LocalSetup setup, Connection relay) throws InterruptedException {
+      Questions questions = relay.questions();
+      questions.askFirst(allowsOpenRuns, trainer.isPresent(), relay.list());
+      // A first start knows its partners only now.
       quorum
           .filter(least -> least != QuorumConsent.ALL)
           .ifPresent(
@@ -433,7 +505,9 @@ public final class PartnerNode implements AutoCloseable {
                   setup
                       .owner()
                       .info(
-                          "You accept runs without noise that continue with only %d partners, so others may learn your update.",
+                          setup.consent().limitQuorum(least)
+                              ? "You accept runs without noise that continue with only %d partners, so others may learn your update."
+                              : "You have said no to a quorum of %d, so only your answer in a terminal can accept it.",
                           least));
       if (trainer.isPresent() && !home.trustsOperatorWeights()) {
         throw UserError.failed(
@@ -491,6 +565,7 @@ public final class PartnerNode implements AutoCloseable {
     RelayTransport.of(log.cluster()).onProgress(owner::progress);
     tasks.every(LOOK, new RunWatcher());
     tasks.every(Duration.ofSeconds(2), new QuestionWatcher());
+    tasks.every(Duration.ofSeconds(2), relay.list()::look);
     tasks.every(LOOK, () -> relay.terms().reportIfChanged(openRuns()));
     tasks.every(Duration.ofHours(1), this::renewVoucher);
     files.ifPresent(own -> own.watch(tasks));
@@ -579,6 +654,10 @@ public final class PartnerNode implements AutoCloseable {
     Stream.of(agent.faults(), keeper.faults(), agent.slowness())
         .flatMap(List::stream)
         .forEach(line -> now.add(new PartnerEvent.Problem(line)));
+    // A question is no problem until it stays unanswered, and Questions then says so.
+    consent
+        .raisedQuestions()
+        .forEach(open -> now.remove(new PartnerEvent.Problem(open.why().sentence())));
     agent.waiting().forEach(line -> now.add(new PartnerEvent.Notice(line)));
     for (var run : setup.device().memory().open().entrySet()) {
       String need = "Run %s needs about %s MB of memory.".formatted(run.getKey(), run.getValue());
@@ -658,6 +737,8 @@ public final class PartnerNode implements AutoCloseable {
         }
       } catch (RelayException e) {
         renewVoucher(); // shows whether this partner is still invited
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
       }
     }
   }

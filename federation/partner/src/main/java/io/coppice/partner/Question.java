@@ -1,12 +1,11 @@
 package io.coppice.partner;
 
-import io.coppice.consent.RunConsent;
+import io.coppice.consent.Clause;
 import io.coppice.data.DataKind;
 import io.coppice.data.NoPeopleClaim;
-import io.coppice.planner.Recipe.Risk;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * A yes-or-no consent question for the owner of a partner's data. Partners are the organisations
@@ -41,6 +40,9 @@ public sealed interface Question {
    *     weights
    * @param data the kind of the owner's data; empty if the owner's own code reads them
    * @param describesNoPeople whether the owner has confirmed {@link NoPeople}
+   * @param runsKeeper false if the owner declines to run a keeper, and so must rely on others
+   * @param quorum the fewest partners in a sum without noise, if the owner has accepted that in
+   *     advance
    */
   record Participation(
       List<String> partners,
@@ -48,7 +50,9 @@ public sealed interface Question {
       boolean requiresNoise,
       boolean trustsOperator,
       Optional<DataKind> data,
-      boolean describesNoPeople)
+      boolean describesNoPeople,
+      boolean runsKeeper,
+      OptionalInt quorum)
       implements Question {}
 
   /**
@@ -89,35 +93,36 @@ public sealed interface Question {
   record OperatorWeights() implements Question {}
 
   /**
-   * Does the owner take part in this run, which has no differential privacy?
+   * Does the owner accept everything that is new in this run? A yes accepts all clauses, and a no
+   * accepts none.
    *
-   * @param isStatistics whether the run only collects noisy histograms to prepare such a training
-   *     run. The consent then also covers one training run with the default settings
-   * @param concerns the reasons why the run needs explicit consent
-   * @param settings the settings that differ from the defaults
-   * @param risks the known ways in which those settings reveal more
+   * @param clauses the gravest first; empty if the owner has declined the run, and nothing else is
+   *     open
    * @param data the kind of the owner's data; empty if the owner's own code reads them
-   * @param preprocessing the run's new preprocessing, if the owner is asked to approve that too
    */
-  record Recipe(
-      String run,
-      boolean isStatistics,
-      List<RunConsent.Concern> concerns,
-      List<RunConsent.Change> settings,
-      List<Risk> risks,
-      Optional<DataKind> data,
-      Optional<Preprocessing> preprocessing)
+  record RunStart(String run, Stage stage, List<Clause> clauses, Optional<DataKind> data)
       implements Question {}
 
+  /** What a run does with the owner's data. */
+  enum Stage {
+    /** It trains, or collects histograms, with differential privacy. */
+    WITH_NOISE,
+    /** It trains without differential privacy. */
+    WITHOUT_NOISE,
+    /**
+     * It collects noisy histograms before a training without differential privacy. The answer also
+     * covers that one training.
+     */
+    STATISTICS
+  }
+
   /**
-   * Does the owner train this run's unusual or unverified network? A crafted one could be slow on
-   * one person's data, and differential privacy does not hide the response time.
+   * The owner requires differential privacy. Does it make an exception for this run? If a {@link
+   * RunStart} follows, the exception counts only after a yes to that.
    *
-   * @param hasUnverifiedWeights whether the operator may have chosen the initial weights
-   * @param settings the names of the settings with unusual values, such as {@code model.network}
+   * @param data the kind of the owner's data; empty if the owner's own code reads them
    */
-  record Network(String run, boolean hasUnverifiedWeights, List<String> settings)
-      implements Question {}
+  record NoiseException(String run, Stage stage, Optional<DataKind> data) implements Question {}
 
   /**
    * Does the owner raise its limit for epsilon, so that this run fits into the privacy budget?
@@ -128,7 +133,8 @@ public sealed interface Question {
   record Limit(String run, double limit, double needed) implements Question {}
 
   /**
-   * Does the owner train with exactly these partners?
+   * Does the owner train with exactly these partners? If all their keys are verified and valid, a
+   * run asks that in its {@link RunStart} instead.
    *
    * @param differences for each set of partners agreed earlier, the partners who were added or
    *     removed. Comparing the two sets' summed updates would expose their contribution
@@ -142,32 +148,8 @@ public sealed interface Question {
       List<String> returning)
       implements Question {}
 
-  /**
-   * Does the owner trust this run's keepers, although it is not one of them? Keepers are the
-   * partners who hold the secrets of secure aggregation. If all of them collude, they can read the
-   * owner's updates.
-   */
-  record Keepers(String run, List<String> keepers) implements Question {}
-
-  /**
-   * May runs without differential privacy continue while some of these partners are away? Comparing
-   * sums with and without the owner can then show its update to every reader of the log.
-   *
-   * @param quorum the fewest partners in a sum
-   */
-  record Quorum(String run, int quorum, List<String> partners) implements Question {}
-
   /** At the first start of a party without data: does it run a keeper for these partners? */
   record Keeping(List<String> partners) implements Question {}
-
-  /**
-   * May a run preprocess the data in a new way? Each new preprocessing lets the operator learn more
-   * about the same data.
-   *
-   * @param changes the differences from the most similar preprocessing that the owner has agreed to
-   * @param file the file that describes the whole preprocessing
-   */
-  record Preprocessing(String run, List<String> changes, Path file) implements Question {}
 
   /** Does the owner give up the protections that need Coppice's own training loop? */
   record OwnLoop() implements Question {}

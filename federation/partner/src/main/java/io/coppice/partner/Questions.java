@@ -2,21 +2,21 @@ package io.coppice.partner;
 
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.ConsentDecision;
 import io.coppice.consent.ConsentDecision.Ask;
 import io.coppice.consent.ConsentDecision.Subject;
+import io.coppice.consent.ConsentForm;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
-import io.coppice.consent.PreprocessingConsent;
 import io.coppice.consent.PrivacyBudget;
-import io.coppice.consent.RunConsent;
+import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RunFacts;
 import io.coppice.consent.Terms;
 import io.coppice.data.DataKind;
 import io.coppice.partner.trainer.Trainer;
-import io.coppice.planner.Recipe;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.ledger.RunState;
@@ -37,7 +37,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -61,10 +63,13 @@ final class Questions {
   private final ConsentPolicy consent;
   private final EventLog log;
   private final Approver approver;
-  private final Consumer<String> say;
+  private final OwnerMessages owner;
 
   /** Identifies the questions asked so far, so that none is repeated until the partner restarts. */
   private final Set<List<?>> asked = new HashSet<>();
+
+  /** The unanswered and declined questions that the owner has been reminded of. */
+  private final Set<ConsentDecision.Objection> reminded = new HashSet<>();
 
   /**
    * Whether consent was withdrawn at start-up. Only then is the owner asked to renew it, so that no
@@ -72,12 +77,12 @@ final class Questions {
    */
   private final boolean wasWithdrawn;
 
-  Questions(PartnerHome home, EventLog log, Approver approver, Consumer<String> say) {
+  Questions(PartnerHome home, EventLog log, Approver approver, OwnerMessages owner) {
     this.home = home;
     this.consent = new ConsentPolicy(home);
     this.log = log;
     this.approver = approver;
-    this.say = say;
+    this.owner = owner;
     this.wasWithdrawn = consent.state().isWithdrawn();
   }
 
@@ -85,35 +90,103 @@ final class Questions {
    * Waits for the other partners, and asks for the consent that a new partner must give before it
    * takes part. Questions that were settled at an earlier start are skipped.
    */
-  void askFirst(boolean allowsOpenRuns, boolean hasTrainer) throws InterruptedException {
+  void askFirst(boolean allowsOpenRuns, boolean hasTrainer, PartnerListWatcher list)
+      throws InterruptedException {
     if (!home.hasConsented()) {
-      Set<Partner> partners = awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS);
-      Set<Partner> former = former(partners);
-      if (!isYes(keyCheck(partners, former))) {
-        throw UserError.failed(
-            "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
-      }
-      Terms terms = consent.state().terms();
-      // A custom trainer always starts from the operator's weights, so the owner is asked whether
-      // it trusts the operator with them.
-      boolean trusts = hasTrainer || terms.trustsRecipes();
-      List<String> withData = names(Role.PARTNER.among(partners));
       Optional<DataKind> kind = home.dataKind();
-      Question question =
-          Role.KEEPER_ONLY.includes(home.partner())
-              ? new Question.Keeping(withData)
-              : new Question.Participation(
-                  withData, limit(), terms.requiresNoise(), trusts, kind, home.describesNoPeople());
-      if (!isYes(question)) {
-        throw UserError.failed("Without your consent, nothing happens. No data were sent.");
+      if (home.partnerList().isPresent() && !home.hasWithdrawn()) {
+        approver.noteAnswered(participation(awaitList(list), hasTrainer));
+      } else {
+        askToJoin(awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS), hasTrainer);
       }
-      agree(partners, former);
       home.cover(kind);
       home.remember(PartnerHome.CONSENT, true);
     }
     if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
       home.rememberTrust(isYes(new Question.OperatorWeights()));
     }
+  }
+
+  /**
+   * Waits for a list whose members have all reached the relay. Those that had not would soon count
+   * as withdrawn.
+   */
+  private Set<Partner> awaitList(PartnerListWatcher watcher) throws InterruptedException {
+    owner.mention("The fingerprint of %s is: %s".formatted(home.partner(), words(home.self())));
+    for (String told = ""; ; Thread.sleep(Duration.ofSeconds(1))) {
+      Optional<Set<Partner>> listed = watcher.look().map(list -> Set.copyOf(list.members()));
+      String waiting =
+          "Waiting for %s. To answer here instead, pass --partners none."
+              .formatted(home.partnerList().orElseThrow());
+      if (listed.isPresent()) {
+        Set<Partner> missing = new HashSet<>(listed.get());
+        missing.removeAll(PartnerSets.joined(invited()));
+        if (missing.isEmpty()) {
+          return listed.get();
+        }
+        waiting =
+            "The relay lacks the listed keys of %s. Waiting for them, or for a newer list ..."
+                .formatted(PartnerSets.names(missing));
+      }
+      if (!waiting.equals(told)) {
+        told = waiting;
+        owner.mention(waiting);
+      }
+    }
+  }
+
+  private void askToJoin(Set<Partner> partners, boolean hasTrainer) {
+    Set<Partner> former = former(partners);
+    // Each no is stored, so that no list can answer instead.
+    if (!isYes(keyCheck(partners, former))) {
+      consent.remember(Word.NO, partners);
+      throw UserError.failed(
+          "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
+    }
+    if (!isYes(participation(partners, hasTrainer))) {
+      home.remember(PartnerHome.CONSENT, false);
+      throw UserError.failed("Without your consent, nothing happens. No data were sent.");
+    }
+    agree(partners, former);
+  }
+
+  private Question participation(Set<Partner> partners, boolean hasTrainer) {
+    List<String> withData = names(Role.PARTNER.among(partners));
+    if (Role.KEEPER_ONLY.includes(home.partner())) {
+      return new Question.Keeping(withData);
+    }
+    Terms terms = consent.state().terms();
+    return new Question.Participation(
+        withData,
+        limit(),
+        terms.requiresNoise(),
+        // A custom trainer always starts from the operator's weights, so the owner is asked whether
+        // it trusts the operator with them.
+        hasTrainer || terms.trustsRecipes(),
+        home.dataKind(),
+        home.describesNoPeople(),
+        home.runsKeeper(),
+        IntStream.of(home.leastQuorum()).filter(least -> least != QuorumConsent.ALL).findAny());
+  }
+
+  /**
+   * Returns the coalition's present members, and first asks about them if they are new.
+   *
+   * @throws UserError if somebody has not joined yet, or the owner does not agree to them
+   */
+  Set<Partner> agreedMembers() {
+    List<String> invited = invited();
+    Set<Partner> members =
+        joined(invited, DefinitionRules.MIN_PARTNERS)
+            .orElseThrow(() -> UserError.failed("%s Try again later.", aboutMissing(invited)));
+    if (!home.sets().isAgreed(members)) {
+      askPartners(members);
+    }
+    if (!home.sets().isAgreed(members)) {
+      throw UserError.failed(
+          "You have not agreed to %s, so no list is written.", PartnerSets.names(members));
+    }
+    return members;
   }
 
   /**
@@ -165,12 +238,15 @@ final class Questions {
       }
       if (!invited.equals(told)) {
         told = invited;
-        List<String> missing = invited.stream().filter(line -> !line.contains(" ")).toList();
-        say.accept(
-            "Not everybody has joined. Still missing: %s. Waiting ..."
-                .formatted(missing.isEmpty() ? "further invitations" : String.join(", ", missing)));
+        owner.mention(aboutMissing(invited) + " Waiting ...");
       }
     }
+  }
+
+  private static String aboutMissing(List<String> invited) {
+    List<String> missing = invited.stream().filter(line -> !line.contains(" ")).toList();
+    return "Not everybody has joined. Still missing: %s."
+        .formatted(missing.isEmpty() ? "further invitations" : String.join(", ", missing));
   }
 
   /**
@@ -178,7 +254,7 @@ final class Questions {
    *
    * @return whether any question was asked
    */
-  boolean askAbout(List<TrainingPlan> runs) {
+  boolean askAbout(List<TrainingPlan> runs) throws InterruptedException {
     int before = asked.size();
     if (wasWithdrawn && consent.state().isWithdrawn()) {
       Question renewal = new Question.Renewal();
@@ -193,9 +269,8 @@ final class Questions {
     }
     for (RunState state : unfinished(runs)) {
       TrainingPlan run = runs.get(runs.indexOf(state.run()));
-      settle(run, new RunFacts.Review());
-
-      if (continuesStrangers(run)) {
+      settle(run);
+      if (continuesStrangers(run) && hasKeysToCompare(run.members())) {
         askPartners(run.members());
       }
     }
@@ -207,27 +282,84 @@ final class Questions {
     return asked.size() > before;
   }
 
-  /** Asks all questions that block a step of a run. One answer may lead to the next question. */
-  private void settle(TrainingPlan run, RunFacts step) {
+  /** Asks all questions that block a run. One answer may lead to the next question. */
+  private void settle(TrainingPlan run) throws InterruptedException {
     int before = -1;
-    while (asked.size() > before && consent.decide(run, step) instanceof Ask ask) {
+    while (asked.size() > before && openQuestion(run).orElse(null) instanceof Ask ask) {
       before = asked.size();
-      switch (ask.subject()) {
-        case PARTNERS -> askPartners(ask.partners());
-        case KEEPERS -> askKeepers(run, ask.partners());
-        case QUORUM -> askQuorum(run);
-        case PREPROCESSING -> askPreprocessing(run);
-        case NETWORK -> askNetwork(run, ask.state());
-        case HISTOGRAMS -> askRecipe(run);
-        case RUN -> {
-          if (run.hasDifferentialPrivacy()) {
-            askLimit(run);
-          } else {
-            askRecipe(run);
-          }
-        }
+      if (ask.subject() == Subject.LIMIT) {
+        askLimit(run);
+      } else if (ask.subject() == Subject.PARTNERS && hasKeysToCompare(run.members())) {
+        askPartners(run.members());
+      } else {
+        askForm(run);
       }
     }
+    openQuestion(run)
+        .map(Ask::why)
+        .filter(reminded::add)
+        .ifPresent(why -> owner.tell(new PartnerEvent.Problem(why.sentence())));
+  }
+
+  private Optional<Ask> openQuestion(TrainingPlan run) {
+    return consent.decide(run, new RunFacts.Review()) instanceof Ask ask
+        ? Optional.of(ask)
+        : Optional.empty();
+  }
+
+  private boolean hasKeysToCompare(Set<Partner> partners) {
+    return !areKnown(partners)
+        || !areKnown(former(partners))
+        || !home.sets().retired(partners).isEmpty();
+  }
+
+  private void askForm(TrainingPlan run) throws InterruptedException {
+    ConsentForm form = consent.form(log, run);
+    List<Object> subjects = form.subjects();
+    List<?> declined = List.of(run.digest());
+    // A clause that was asked alone is not asked again, not even together with others.
+    if (asked.contains(declined)
+        || subjects.stream().map(List::of).anyMatch(asked::contains)
+        || !asked.add(
+            subjects.size() == 1 && !form.needsException()
+                ? subjects
+                : List.of(run.digest(), subjects, form.needsException()))) {
+      return;
+    }
+    Optional<Boolean> answer = Optional.of(true);
+    UnaryOperator<ConsentState> ifDeclined = form::declineException;
+    if (form.needsException()) {
+      answer = approver.approve(new Question.NoiseException(run.id(), stage(run), home.dataKind()));
+    }
+    if (answer.orElse(false) && !(form.needsException() && subjects.isEmpty())) {
+      answer =
+          approver.approve(
+              new Question.RunStart(run.id(), stage(run), form.clauses(), home.dataKind()));
+      ifDeclined = form::decline;
+    }
+    if (answer.orElse(false)) {
+      consent.change(form::accept);
+    } else if (answer.isPresent() && openQuestion(run).isEmpty() && mayHaveTypedYes()) {
+      owner.mention(
+          "You have accepted this run in another terminal meanwhile, and that answer stays.");
+      return;
+    } else if (answer.isPresent()) {
+      consent.change(ifDeclined);
+      asked.add(declined);
+    }
+    acknowledge(answer);
+  }
+
+  /** Whether a yes that came during a question must be the owner's. A list never overrides a no. */
+  private boolean mayHaveTypedYes() {
+    return home.partnerList().isEmpty();
+  }
+
+  private static Question.Stage stage(TrainingPlan run) {
+    if (run.preparesNoiselessTraining()) {
+      return Question.Stage.STATISTICS;
+    }
+    return run.hasDifferentialPrivacy() ? Question.Stage.WITH_NOISE : Question.Stage.WITHOUT_NOISE;
   }
 
   private void askPartners(Set<Partner> partners) {
@@ -241,11 +373,7 @@ final class Questions {
     Question question =
         new Question.NewPartners(
             names(partners),
-            sets.agreed().stream()
-                .map(before -> difference(Role.PARTNER.among(before), Role.PARTNER.among(partners)))
-                .filter(changed -> !changed.isEmpty())
-                .distinct()
-                .toList(),
+            sets.differences(partners),
             areKnown(partners) && areKnown(former)
                 ? Optional.empty()
                 : Optional.of(keyCheck(partners, former)),
@@ -256,85 +384,22 @@ final class Questions {
         yes -> {
           if (yes) {
             agree(partners, former);
-          } else if (!home.sets().isAgreed(partners)) {
+          } else if (!home.sets().isAgreed(partners) || !mayHaveTypedYes()) {
             // Store the refusal, unless the owner has meanwhile consented in another process.
             consent.remember(Word.NO, partners);
           }
         });
   }
 
-  private void askKeepers(TrainingPlan run, Set<Partner> keepers) {
-    askOnce(
-        List.of(Subject.KEEPERS, keepers),
-        new Question.Keepers(run.id(), names(keepers)),
-        yes -> {
-          // Store the answer, unless the owner has meanwhile accepted these keepers in another
-          // process.
-          if (!home.sets().toKeepers(keepers).orElse(false)) {
-            consent.remember(yes ? Word.RELY : Word.DISTRUST, keepers);
-          }
-        });
-  }
-
-  private void askQuorum(TrainingPlan run) {
-    int quorum = run.definition().getPrivacy().getQuorum();
-    askOnce(
-        List.of(Subject.QUORUM, run.members(), quorum),
-        new Question.Quorum(run.id(), quorum, names(run.partners())),
-        yes -> consent.rememberQuorum(run, yes));
-  }
-
-  private void askPreprocessing(TrainingPlan run) {
-    Question.Preprocessing question = preprocessing(run);
-    // If the owner has excluded a column since, the same preprocessing needs a new answer.
-    List<?> differences = consent.state().preprocessing().differences(run);
-    askOnce(
-        List.of(Subject.PREPROCESSING, question.file(), differences),
-        question,
-        yes -> consent.remember(run, yes));
-  }
-
-  private Question.Preprocessing preprocessing(TrainingPlan run) {
-    return new Question.Preprocessing(
-        run.id(),
-        consent.state().preprocessing().changes(run),
-        home.file(PreprocessingConsent.file(run)));
-  }
-
-  private void askNetwork(TrainingPlan run, ConsentState state) {
-    boolean isUnverified =
-        state.runs().concerns(run, state.terms()).contains(RunConsent.Concern.WEIGHTS);
-    askOnce(
-        List.of(Subject.NETWORK, run.digest()),
-        new Question.Network(run.id(), isUnverified, state.runs().timingRisks(run)),
-        yes -> consent.rememberRun(run, yes));
-  }
-
-  private void askRecipe(TrainingPlan run) {
-    ConsentState state = consent.state();
-    boolean showsPreprocessing = state.preprocessing().needsYesWithoutNoise(run);
-    askOnce(
-        List.of(Subject.RUN, run.digest()),
-        new Question.Recipe(
-            run.id(),
-            run.countsRawValues(),
-            state.runs().concerns(run, state.terms()),
-            state.runs().changedSettings(run),
-            Recipe.risks(run),
-            home.dataKind(),
-            showsPreprocessing ? Optional.of(preprocessing(run)) : Optional.empty()),
-        yes -> consent.rememberRun(run, yes));
-  }
-
   private void askLimit(TrainingPlan run) {
     String neededLimit = consent.state().runs().neededLimit(run).orElseThrow();
     double needed = Double.parseDouble(neededLimit);
     askOnce(
-        List.of(Subject.RUN, run.digest(), needed),
+        List.of(Subject.LIMIT, run.digest(), needed),
         new Question.Limit(run.id(), limit(), needed),
         yes -> {
           if (!yes) {
-            consent.rememberRun(run, false);
+            consent.declineLimit(run);
           } else if (limit() < needed) { // another process may have raised the limit meanwhile
             home.rememberLimit(neededLimit);
           }
@@ -349,8 +414,12 @@ final class Questions {
     if (asked.add(subject)) {
       Optional<Boolean> answer = approver.approve(question);
       answer.ifPresent(store);
-      say.accept(answer.map(yes -> yes ? "Agreed." : DECLINED).orElse(KEPT));
+      acknowledge(answer);
     }
+  }
+
+  private void acknowledge(Optional<Boolean> answer) {
+    owner.mention(answer.map(yes -> yes ? "Agreed." : DECLINED).orElse(KEPT));
   }
 
   private void agree(Set<Partner> partners, Set<Partner> former) {
@@ -428,13 +497,6 @@ final class Questions {
 
   private boolean areKnown(Set<Partner> partners) {
     return partners.stream().allMatch(home.sets()::knows);
-  }
-
-  private static List<String> difference(Set<Partner> one, Set<Partner> other) {
-    return names(
-        Stream.concat(one.stream(), other.stream())
-            .filter(partner -> one.contains(partner) != other.contains(partner))
-            .toList());
   }
 
   private static List<String> names(Collection<Partner> partners) {

@@ -1,8 +1,6 @@
 package io.coppice.partner;
 
 import io.coppice.common.Figures;
-import io.coppice.common.Shell;
-import io.coppice.consent.RunConsent;
 import io.coppice.data.DataKind;
 import io.coppice.data.Notation;
 import io.coppice.planner.Recipe;
@@ -12,23 +10,24 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
+import java.io.StringWriter;
+import java.io.Writer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Prints the consent questions of {@code coppice join}, and reads the answers line by line. */
 public final class TerminalApprover implements Approver {
 
-  /**
-   * Longer lines about preprocessing are truncated, because a column may list thousands of
-   * categories.
-   */
-  private static final int MAX_LINE_CHARS = 2000;
-
   private final BufferedReader in;
   private final PrintWriter out;
+
+  /** Output that waits for the answer to the open question; null while no question is open. */
+  private @Nullable List<Runnable> held;
 
   /**
    * Creates an approver that talks to a person through these streams.
@@ -43,30 +42,87 @@ public final class TerminalApprover implements Approver {
 
   @Override
   public Optional<Boolean> approve(Question question) {
-    String prompt =
-        switch (question) {
-          case Question.KeyCheck keys -> explain(keys);
-          case Question.Participation first -> explain(first);
-          case Question.Renewal _ -> explainRenewal();
-          case Question.Noise _ -> explainNoise();
-          case Question.NoPeople machines -> explain(machines);
-          case Question.Columns columns -> explain(columns);
-          case Question.Recipe run -> explain(run);
-          case Question.Network network -> explain(network);
-          case Question.Limit limit -> explain(limit);
-          case Question.OperatorWeights _ -> explainWeights();
-          case Question.OwnLoop _ -> explainOwnLoop();
-          case Question.Buffers buffers -> explain(buffers);
-          case Question.NewPartners set -> explain(set);
-          case Question.Keepers keepers -> explain(keepers);
-          case Question.Quorum quorum -> explain(quorum);
-          case Question.Keeping keeping -> explain(keeping);
-          case Question.Preprocessing changed -> explain(changed);
-        };
-    if (question instanceof Question.Noise) { // differential privacy stays on by default
-      return line(prompt + " [Y/n]").map(line -> !line.matches("no?"));
+    hold();
+    try {
+      String prompt = explain(question);
+      if (question instanceof Question.Noise) { // differential privacy stays on by default
+        return line(prompt + " [Y/n]").map(line -> !line.matches("no?"));
+      }
+      return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
+    } finally {
+      release();
     }
-    return line(prompt + " [y/N]").map(line -> line.startsWith("y"));
+  }
+
+  @Override
+  public synchronized void noteAnswered(Question question) {
+    out.println(explain(question) + " You have said yes in advance.");
+  }
+
+  /**
+   * Runs an action that prints. While a question is open, the action waits for the answer, so that
+   * the question stays the last thing on the screen. Any thread may call this, and does not wait.
+   */
+  public synchronized void whenAnswered(Runnable print) {
+    if (held == null) {
+      print.run();
+    } else {
+      held.add(print);
+    }
+  }
+
+  /** Like {@link #whenAnswered}, but skips the action while a question is open. */
+  public synchronized void unlessAsking(Runnable print) {
+    if (held == null) {
+      print.run();
+    }
+  }
+
+  /**
+   * Returns a writer to this approver's output that prints {@linkplain #whenAnswered between
+   * questions}.
+   */
+  public PrintWriter waitingWriter() {
+    Writer lines =
+        new StringWriter() {
+          @Override
+          public void flush() {
+            String text = toString();
+            getBuffer().setLength(0);
+            whenAnswered(() -> out.printf("%s", text));
+          }
+        };
+    return new PrintWriter(lines, true);
+  }
+
+  private synchronized void hold() {
+    held = new ArrayList<>();
+  }
+
+  private synchronized void release() {
+    List<Runnable> waiting = Objects.requireNonNull(held);
+    held = null;
+    waiting.forEach(Runnable::run);
+  }
+
+  /** Prints what a question is about, and returns its last line. */
+  private String explain(Question question) {
+    return switch (question) {
+      case Question.KeyCheck keys -> explain(keys);
+      case Question.Participation first -> explain(first);
+      case Question.Renewal _ -> explainRenewal();
+      case Question.Noise _ -> explainNoise();
+      case Question.NoPeople machines -> explain(machines);
+      case Question.Columns columns -> explain(columns);
+      case Question.RunStart start -> new RunStartText(start, out).print();
+      case Question.NoiseException exception -> explain(exception);
+      case Question.Limit limit -> explain(limit);
+      case Question.OperatorWeights _ -> explainWeights();
+      case Question.OwnLoop _ -> explainOwnLoop();
+      case Question.Buffers buffers -> explain(buffers);
+      case Question.NewPartners set -> explain(set);
+      case Question.Keeping keeping -> explain(keeping);
+    };
   }
 
   /**
@@ -168,90 +224,24 @@ public final class TerminalApprover implements Approver {
         "  * The operator can learn the columns, classes and categories that are shown above.");
   }
 
-  private static String samples(Optional<DataKind> data) {
+  static String samples(Optional<DataKind> data) {
     return data.map(DataKind::exposed).orElse("samples");
   }
 
-  private String explain(Question.Recipe run) {
-    run.preprocessing().ifPresent(this::explain);
+  private String explain(Question.NoiseException asked) {
+    boolean isStatistics = asked.stage() == Question.Stage.STATISTICS;
     out.printf(
-        "%nRun %s %s differential privacy, and needs your consent:%n",
-        run.run(), run.isStatistics() ? "prepares a training without" : "has no");
-    for (RunConsent.Concern concern : run.concerns()) {
-      out.println("  * " + sentence(concern, run));
-    }
+        "%nYou require differential privacy, but run %s %s.%n",
+        asked.run(), isStatistics ? "prepares a training without it" : "has none");
     out.printf(
         "Without noise, the operator and the other partners may reconstruct %s from the sums.%n",
-        samples(run.data()));
-    return run.isStatistics()
-        ? "Do you agree to these statistics, and to one training with the default settings?"
-        : "Do you agree to this run?";
-  }
-
-  private static String sentence(RunConsent.Concern concern, Question.Recipe run) {
-    return switch (concern) {
-      case NO_NOISE, BUDGET ->
-          "You require differential privacy. A yes makes one exception."
-              + (run.isStatistics()
-                  ? "\n    The histograms before the training have noise, and spend a part of your privacy budget."
-                  : "");
-      case RECOUNT ->
-          "It counts the same people again, outside your privacy budget. Each repeat weakens the noise of the histograms.";
-      case SETTINGS -> aboutSettings(run);
-      case WEIGHTS ->
-          "The operator supplies its initial weights. Crafted ones can make a sum show single samples.";
-      case FRESH_START ->
-          "It starts from fresh weights again. Each such start reveals more about the same data.";
-      case BURST ->
-          "At least %d other runs have used the same data within %d days. Each one reveals more."
-              .formatted(RunConsent.BURST_RUNS, RunConsent.BURST_DAYS);
-    };
-  }
-
-  private static String aboutSettings(Question.Recipe run) {
-    List<String> lines = new ArrayList<>(List.of("It changes these settings:"));
-    List<String> kept = new ArrayList<>();
-    for (RunConsent.Change change : run.settings()) {
-      if (change.before().equals(change.now())) {
-        kept.add(change.key() + " " + Recipe.brief(change.now()));
-      } else {
-        lines.add(
-            "  %s is %s instead of %s"
-                .formatted(
-                    change.key(), Recipe.brief(change.now()), Recipe.brief(change.before())));
-      }
-    }
-    if (!kept.isEmpty()) {
-      lines.add("As in the earlier run, it also has %s.".formatted(names(kept)));
-    }
-    run.risks().forEach(risk -> lines.add(sentence(risk, samples(run.data()))));
-    lines.add("Settings can change how much the sums reveal, so ask the operator why.");
-    return String.join(System.lineSeparator() + "    ", lines);
-  }
-
-  private static String sentence(Recipe.Risk risk, String samples) {
-    return switch (risk) {
-      case OTHER_NETWORK -> "With a wide network, one sum can show most %s.".formatted(samples);
-      case LARGE_BATCH -> "With a large batch, one sum can show most %s.".formatted(samples);
-      case FEW_STEPS -> "With few steps per round, one sum can show most %s.".formatted(samples);
-      case LONG_TRAINING ->
-          "Longer training reveals more about which %s were used.".formatted(samples);
-    };
-  }
-
-  private String explain(Question.Network network) {
-    out.printf("%nRun %s has differential privacy, but needs your consent:%n", network.run());
-    if (network.hasUnverifiedWeights()) {
-      out.println(
-          "  * Its initial weights cannot be verified, so the operator may have crafted them.");
-    }
-    if (!network.settings().isEmpty()) {
-      out.printf(
-          "  * It has unusual values for %s. Ask the operator why.%n", names(network.settings()));
+        samples(asked.data()));
+    if (!isStatistics) {
+      return "Do you make an exception for this run?";
     }
     out.println(
-        "A crafted network can be slow for one chosen person, and noise does not hide your response time.");
-    return "Do you agree to train this network?";
+        "The histograms before the training have noise, and spend a part of your privacy budget.");
+    return "Do you make an exception for these statistics, and for one training?";
   }
 
   private String explain(Question.Limit limit) {
@@ -322,13 +312,31 @@ public final class TerminalApprover implements Approver {
 
         What can still be learned about your data
           * If you join late or leave, comparing the sums reveals averages, such as those of your labels.
-          * If all other partners collude, they can subtract their updates from the sum, and see yours.
+          * %s
           * Without differential privacy, sums may reveal whole %s, and whether a %s was
             in your data. Deleting a record later does not undo that.
 
         """,
-        samples(first.data()), first.describesNoPeople() ? "machine" : "person");
+        whoReadsUpdates(first),
+        samples(first.data()),
+        first.describesNoPeople() ? "machine" : "person");
     return "Do you agree?";
+  }
+
+  private static String whoReadsUpdates(Question.Participation first) {
+    List<String> ways = new ArrayList<>();
+    first
+        .quorum()
+        .ifPresent(
+            least ->
+                ways.add(
+                    "You accept a quorum of %d, so comparing sums can show your update to every reader of the log."
+                        .formatted(least)));
+    ways.add(
+        first.runsKeeper()
+            ? "If all other partners collude, they can subtract their updates from the sum, and see yours."
+            : "You run no keeper, so a run's keepers together can read your update. Two of them may be all there are.");
+    return String.join(System.lineSeparator() + "  * ", ways);
   }
 
   private static String runsWithNoise(double limit) {
@@ -353,14 +361,7 @@ public final class TerminalApprover implements Approver {
 
   private String explain(Question.NewPartners set) {
     out.printf("%nA new set of partners: %s.%n", names(set.partners()));
-    for (List<String> changed : set.differences()) {
-      out.printf(
-          "Comparing its sums with earlier ones shows what the data of %s add.%n", names(changed));
-    }
-    if (!set.differences().isEmpty()) {
-      out.println(
-          "Without differential privacy, that may show most of their rows, and their validation error.");
-    }
+    RunStartText.exposure(set.differences()).forEach(out::println);
     set.keys().ifPresent(this::explain);
     if (!set.returning().isEmpty()) {
       out.printf(
@@ -373,46 +374,6 @@ public final class TerminalApprover implements Approver {
         : "\nDid you hear the same words, and do you agree to train with this set?";
   }
 
-  private String explain(Question.Keepers keepers) {
-    out.printf(
-        """
-
-        Keepers decrypt the sums. In run %s, you are not one of them.
-        Its keepers are %s.
-          * Your updates stay secret if one of them is honest. Together they can read your updates,
-            and leave out the noise of differential privacy.
-          * A single one can steer the model, also towards weights that reveal more of your data.
-            So the operator should run none of them. Ask who does.
-          * Each checks a part of the sums for you. With the operator, one can make you accept a wrong part.
-            An audit finds that, but it cannot find a keeper that decrypts falsely.
-          * With noise, a sum may lack partners. Comparing such sums can reveal averages of your data.
-        Your answer holds for all runs with these keepers, and the keys that you have compared.
-        """,
-        keepers.run(), names(keepers.keepers()));
-    return "Do you rely on these keepers?";
-  }
-
-  private String explain(Question.Quorum asked) {
-    out.printf(
-        """
-
-        Run %s may continue while partners are away, with any %d of %s.
-          * Comparing sums with and without you can show your own update to every reader of the log.
-            That can reveal which rows, classes or faults are yours, and even whole rows.
-          * The operator can pretend that you are away. The run also continues if you withdraw.
-          * The operator and %d partners together can then compute your update exactly.
-        After a no, such runs cannot start. Your answer holds for all runs with these partners.
-        To take back a yes, pass %s. A run that has begun may then continue without you,
-        and its sums can still be compared with later ones that have your data.
-        """,
-        asked.run(),
-        asked.quorum(),
-        names(asked.partners()),
-        asked.quorum() - 1,
-        Shell.option("--quorum all", "quorum=\"all\""));
-    return "Do you accept that others may learn your update?";
-  }
-
   private String explain(Question.Keeping keeping) {
     out.printf(
         """
@@ -423,21 +384,6 @@ public final class TerminalApprover implements Approver {
         """,
         names(keeping.partners()));
     return "Do you agree?";
-  }
-
-  private String explain(Question.Preprocessing changed) {
-    out.printf("%nRun %s preprocesses your data in a new way:%n", changed.run());
-    for (String line : changed.changes()) {
-      out.println(
-          "  "
-              + (line.length() > MAX_LINE_CHARS
-                  ? line.substring(0, MAX_LINE_CHARS) + " ..."
-                  : line));
-    }
-    out.printf("The full description is in %s.%n", changed.file());
-    out.println(
-        "Each new preprocessing lets the operator learn more about your data, so ask why it is needed.");
-    return "Do you agree to this preprocessing?";
   }
 
   private String explainWeights() {
@@ -499,7 +445,7 @@ public final class TerminalApprover implements Approver {
 
   /** Prints a question and reads the answer; empty if there is no input. */
   private Optional<String> line(String question) {
-    out.println(question); // ends the line, because other threads may print before the answer
+    out.println(question); // ends the line, so that a log or a notebook shows it at once
     try {
       while (System.console() != null && System.console().isTerminal() && in.ready()) {
         in.readLine(); // discards what was typed before the question

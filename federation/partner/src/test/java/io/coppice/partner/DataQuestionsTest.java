@@ -80,6 +80,32 @@ class DataQuestionsTest {
     assertThat(ask(true)).containsExactly(NO_PEOPLE);
   }
 
+  private void startWithTheOption(String header) throws IOException {
+    read("people: none", header);
+    new DataQuestions(home, Approver.NOBODY, _ -> {}).confirmNoPeopleOnce();
+  }
+
+  @Test
+  void theOptionConfirmsOnlyTheFirstColumnsAndKeepsTheNoise() throws IOException {
+    startWithTheOption("x,y,label");
+    assertThat(home.describesNoPeople()).isTrue();
+    assertThat(ask()).containsExactly(NOISE);
+
+    startWithTheOption("x,z,label");
+    assertThat(home.describesNoPeople()).isFalse();
+    read("");
+    startWithTheOption("x,z,label");
+    assertThat(home.describesNoPeople()).isFalse();
+  }
+
+  @Test
+  void theOptionOverridesNoRefusal() throws IOException {
+    read("people: none");
+    assertThat(ask(false)).startsWith(NO_PEOPLE);
+    startWithTheOption("x,y,label");
+    assertThat(home.describesNoPeople()).isFalse();
+  }
+
   @Test
   void onlyAYesSkipsNoise() throws IOException {
     read("people: none");

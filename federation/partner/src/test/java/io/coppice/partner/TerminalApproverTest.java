@@ -2,18 +2,26 @@ package io.coppice.partner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.consent.Clause;
 import io.coppice.data.DataKind;
 import io.coppice.planner.Recipe;
+import io.coppice.testing.Await;
+import java.io.PipedReader;
+import java.io.PipedWriter;
 import java.io.PrintWriter;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 
 class TerminalApproverTest {
 
-  private static String form(boolean requiresNoise, DataKind data) {
+  private boolean runsKeeper = true;
+
+  private String form(boolean requiresNoise, DataKind data) {
     StringWriter out = new StringWriter();
     var approver = new TerminalApprover(new StringReader("y\n"), new PrintWriter(out));
     var _ =
@@ -24,7 +32,9 @@ class TerminalApproverTest {
                 requiresNoise,
                 false,
                 Optional.of(data),
-                false));
+                false,
+                runsKeeper,
+                OptionalInt.empty()));
     return out.toString();
   }
 
@@ -35,6 +45,53 @@ class TerminalApproverTest {
     assertThat(form(false, DataKind.TABLE))
         .contains(Recipe.TABLE_LIMITS)
         .doesNotContain("exception");
+  }
+
+  @Test
+  void withoutAKeeperTheKeepersSufficeToReadAnUpdate() {
+    assertThat(form(false, DataKind.TABLE)).contains("all other partners");
+    runsKeeper = false;
+    assertThat(form(false, DataKind.TABLE))
+        .contains("keepers together can read")
+        .doesNotContain("all other partners");
+  }
+
+  @Test
+  void nothingIsPrintedUnderAnOpenQuestion() throws Exception {
+    StringWriter screen = new StringWriter();
+    PrintWriter out = new PrintWriter(screen);
+    try (PipedWriter keyboard = new PipedWriter();
+        var threads = Executors.newSingleThreadExecutor()) {
+      var approver = new TerminalApprover(new PipedReader(keyboard), out);
+      List<Clause> clauses =
+          List.of(
+              new Clause.Quorum(3, List.of("a", "b", "c", "d")),
+              new Clause.Keepers(List.of("b", "c")));
+      var answer =
+          threads.submit(
+              () ->
+                  approver.approve(
+                      new Question.RunStart(
+                          "r", Question.Stage.WITHOUT_NOISE, clauses, Optional.empty())));
+      Await.until(
+          "the question is shown", () -> screen.toString().contains("[y/N]"), screen::toString);
+      approver.whenAnswered(() -> out.println("a warning"));
+      approver.waitingWriter().println("a script's line");
+      approver.unlessAsking(() -> out.println("progress"));
+      assertThat(screen.toString().strip()).endsWith("with all 2 points? [y/N]");
+
+      keyboard.write("\n");
+      keyboard.flush();
+      assertThat(answer.get()).contains(false);
+    }
+    assertThat(screen.toString())
+        .containsSubsequence(
+            "1. Others may learn your update",
+            "2. The keepers b, c",
+            "[y/N]",
+            "a warning",
+            "a script's line")
+        .doesNotContain("progress");
   }
 
   @Test

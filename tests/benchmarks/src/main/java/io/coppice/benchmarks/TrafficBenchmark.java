@@ -1,10 +1,8 @@
 package io.coppice.benchmarks;
 
-import io.coppice.agent.AgentProgram;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.embedded.EmbeddedCluster;
-import io.coppice.keeper.KeeperProgram;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.protocol.log.EventLog;
@@ -20,7 +18,6 @@ import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.keys.KeyFile;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -94,7 +91,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
 
   public static void main(String... args) {
     CommandLine commands = new CommandLine(new TrafficBenchmark());
-    commands.addSubcommand(new AgentProgram()).addSubcommand(new KeeperProgram());
+    commands.addSubcommand(new TrialMember());
     System.exit(commands.execute(args));
   }
 
@@ -189,16 +186,10 @@ public final class TrafficBenchmark implements Callable<Integer> {
       reader = keep(log.reader());
       List.of(Topic.ROUNDS, Topic.ROSTERS, Topic.AGGREGATES, Topic.METRICS)
           .forEach(reader::followFromStart);
-      start(way, agent, "agent", "--id=" + agent, "--data=" + data);
+      start(way, agent, "agent");
       if (given.isPrivate()) {
         reader.followFromStart(Topic.SUBMISSIONS);
-        Path partners = directory.resolve("partners.txt");
-        Files.write(
-            partners,
-            LocalPartners.NAMES.stream()
-                .map(name -> TrustedKeysFile.line(name, key.getPublic()))
-                .toList());
-        start(way, keeper, "keeper", "--partner=" + keeper, "--partners=" + partners);
+        start(way, keeper, "keeper");
       }
       return play();
     }
@@ -233,15 +224,18 @@ public final class TrafficBenchmark implements Callable<Integer> {
       return AggregationBenchmark.streamThreads().mapToLong(AggregationBenchmark::cpuNanos).sum();
     }
 
-    private void start(Way way, String name, String... words) throws IOException {
+    private void start(Way way, String name, String part) throws IOException {
       Path home = Files.createDirectory(directory.resolve(name));
-      List<String> command = new ArrayList<>(List.of(words));
-      command.addAll(List.of("--http-port=0", "--directory=" + home));
-      command.add("--key-file=" + Files.copy(keyFile, home.resolve("key.pem")));
+      Files.copy(keyFile, home.resolve("key.pem"));
+      List<String> command =
+          new ArrayList<>(List.of("member", name, home.toString(), "--http-port=0"));
+      if (part.equals("agent")) {
+        command.add("--data=" + data);
+      }
       CountedPort port = way == Way.direct ? direct(command) : throughRelay(name, home, command);
       Process process = fork(command);
       keep(() -> process.destroyForcibly().waitFor());
-      parts.add(new Part(words[0], process, port, new ArrayList<>()));
+      parts.add(new Part(part, process, port, new ArrayList<>()));
     }
 
     private CountedPort direct(List<String> command) throws IOException {

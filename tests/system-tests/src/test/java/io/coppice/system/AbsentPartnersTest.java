@@ -3,6 +3,7 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
+import io.coppice.consent.Clause;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.Question;
 import io.coppice.partner.trainer.Nd4jTrainer;
@@ -82,7 +83,7 @@ class AbsentPartnersTest extends CoalitionStory {
     command("run resume field");
     awaitSubmission(log, run, "a-agent", 0);
     nodes.get("d").close();
-    nodes.put("d", device("d").quorum("3").start());
+    nodes.put("d", device("d").approver(_ -> Optional.of(true)).start());
     awaitSubmission(log, run, "d-agent", 2);
     nodes.get("d").close();
     allowedRounds = 13;
@@ -137,12 +138,13 @@ class AbsentPartnersTest extends CoalitionStory {
           lines.getFirst(),
           lines.subList(1 + 140 * devices.size(), 141 + 140 * devices.size()));
       join(device, "patients.csv", "--no-keeper");
-      joins.get(device).answer("yes", "yes"); // to the keepers, and to the quorum
+      joins.get(device).answer("yes"); // one answer for keepers, quorum and settings
       devices.add(device);
     }
     joins.values().forEach(join -> join.await("Ready."));
 
-    start("--run table --rounds 30 --data " + PATIENTS + QUORUM);
+    homeOf(devices.getFirst()).rememberTrust(false);
+    start("--run table --rounds 30 --batch 40 --data " + PATIENTS + QUORUM);
     assertThat(TrainingPlans.all(openLog()).getFirst().needsAllPartners())
         .as("the statistics")
         .isTrue();
@@ -157,8 +159,8 @@ class AbsentPartnersTest extends CoalitionStory {
     }
     assertThat(joins.get(devices.getFirst()).output())
         .contains("(keeper without data)", "should run no keeper without data");
-    ShownOutput.in("docs/consent.md", "Do you accept that others")
-        .varying("field-1")
+    ShownOutput.in("docs/consent.md", "Others may learn your update, because")
+        .varying("field-1-statistics")
         .assertPrinted(joins.get(devices.getFirst()).output());
   }
 
@@ -185,10 +187,15 @@ class AbsentPartnersTest extends CoalitionStory {
         .trainer(trainer(beforeStep))
         .keeper(false)
         .trustOperator(true)
-        .approver(question -> Optional.of(isSteady || !(question instanceof Question.Quorum)));
+        .approver(question -> Optional.of(isSteady || !hasQuorum(question)));
   }
 
   private static Nd4jTrainer trainer(Runnable beforeStep) {
     return VerifyOnceTest.trainer(WEIGHTS, beforeStep);
+  }
+
+  private static boolean hasQuorum(Question question) {
+    return question instanceof Question.RunStart start
+        && start.clauses().stream().anyMatch(Clause.Quorum.class::isInstance);
   }
 }

@@ -43,6 +43,9 @@ abstract class CoalitionStory {
 
   static final Path PATIENTS = Repository.file("data/breast-cancer/breast-cancer.csv");
 
+  /** The status of a partner whose question is open. */
+  static final String UNANSWERED = "not answered yet";
+
   @TempDir Path directory;
   final int port = FreePorts.next();
   final String address = "localhost:" + port;
@@ -186,8 +189,9 @@ abstract class CoalitionStory {
   }
 
   static Pattern absent(String name, String reason) {
+    String verb = reason.equals(UNANSWERED) ? "ha(s|ve) " : "do(es)? not take part: ";
     return Pattern.compile(
-        "(?<![\\w-])" + name + "(, \\S+)* do(es)? not take part: " + Pattern.quote(reason));
+        "(?<![\\w-])" + name + "(, \\S+)*( and \\S+)? " + verb + Pattern.quote(reason));
   }
 
   private void awaitStatus(String run, Pattern text) {

@@ -64,9 +64,10 @@ class CuriousOperatorTest extends CoalitionStory {
 
   /** All look the same until their owners answer. */
   private void answerAll(String run, String answer) throws IOException {
-    awaitAll(run, "the owner has not answered");
+    awaitAll(run, UNANSWERED);
     for (Command join : joins.values()) {
-      join.await("Run " + run + " preprocesses your data in a new way");
+      join.await("Run " + run + " needs your consent");
+      join.await("preprocesses them in a new way");
       join.answer(answer);
     }
   }
@@ -137,7 +138,7 @@ class CuriousOperatorTest extends CoalitionStory {
     reboot(north);
     define(
         "fewer", "data: {label: class, classes: [benign, malignant], columns: [" + RADIUS + "]}");
-    awaitAll("fewer", "the owner has not answered");
+    awaitAll("fewer", UNANSWERED);
     start("--from usual-1");
     awaitEnd("usual-2");
     joins.get(north).await("The question is kept");

@@ -222,7 +222,7 @@ final class LocalCluster extends TestCluster {
 
   /** The metrics of all services in Prometheus' format. */
   String scrape() {
-    return meters.scrape() + agentMeters.scrape() + keeperMeters.scrape();
+    return meters.scrape() + agentMeters.scrape();
   }
 
   /** Invalid records that an agent has ignored, by its metrics. */

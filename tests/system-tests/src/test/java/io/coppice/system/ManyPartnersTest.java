@@ -49,7 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** More partners than a run has keepers. Each is what {@code coppice join} runs, in a thread. */
 @Tag("year")
 class ManyPartnersTest {
-  private static final String QUESTION = "Do you rely on these keepers?";
+  private static final String QUESTION = "together can read your updates";
 
   private record Member(PartnerHome home, StringWriter output) {}
 

@@ -16,11 +16,9 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.testing.Definitions;
-import io.coppice.testing.Partners;
 import io.coppice.testing.Submissions;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -28,7 +26,6 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The table in docs/metrics.md must match the exported metrics. If it does not, the test writes a
@@ -37,8 +34,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @ExtendWith(SharedCluster.class)
 class MetricsDocsTest {
-
-  @TempDir private Path memory;
 
   @Test
   void docsHaveTheTableOfAllMetrics(LocalCluster cluster) throws Exception {
@@ -57,14 +52,6 @@ class MetricsDocsTest {
     cluster.startAgent(second, "agent-0");
     cluster.startAgent(second, "agent-1");
     cluster.finishAmidMutants(second);
-    Partners partners = new Partners("east", "north", "west");
-    String[] agents = {"agent-0", "agent-1", "agent-2"};
-    Participation all = new Participation(3, 3, Definitions.NO_DEADLINE, null);
-    TrainingPlan secret =
-        cluster.define(cluster.makePrivate(TestRuns.tiny("private", 1, all), partners, agents));
-    cluster.startKeepers(partners, memory);
-    List.of(agents).forEach(agent -> cluster.startAgent(secret, agent));
-    cluster.finish(secret);
 
     try (AgentService bystander = cluster.bystander("agent-2")) {
       assertThat(bystander.phases()).isEmpty();

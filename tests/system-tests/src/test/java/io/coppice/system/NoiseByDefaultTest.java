@@ -122,7 +122,7 @@ class NoiseByDefaultTest extends CoalitionStory {
         data: {label: class, classes: [benign, malignant], columns: [{name: mean radius, kind: number, mean: 14, deviation: 3.5}]}
         """);
     start("--run probe --file " + operator.file("probe.yaml"));
-    answerAll("training.batch is 5000", "");
+    answerAll("Do you make an exception for this run?", "");
     NAMES.forEach(name -> awaitAbsent("probe", name + "-agent", "the owner's privacy terms"));
     assertThat(command("run status probe")).contains("0 of 1");
   }
@@ -134,7 +134,7 @@ class NoiseByDefaultTest extends CoalitionStory {
     Command refused =
         operator.type("coppice run start --run tumours-1 --data test.csv --people 450");
     Command started = follow(refused, "Without noise");
-    answerAll("Do you agree to these statistics, and to one training", "yes");
+    answerAll("Do you make an exception for these statistics, and for one training", "yes");
     assertThat(started.succeed()).contains("readers of the log may rebuild rows");
     awaitEnd("tumours-1");
     assertQuestions(4);

@@ -49,7 +49,7 @@ class PlantedModelsTest extends CoalitionStory {
 
   private static final String HEAD = "age,pressure,label";
 
-  private static final String QUESTION = "Do you agree to train this network?";
+  private static final String QUESTION = "Your response time could reveal a person";
 
   /** Like a good backdoor, it is too small for any test. */
   private static final float BACKDOOR = 1e-4f;
@@ -168,7 +168,7 @@ class PlantedModelsTest extends CoalitionStory {
             + " --set training.server-learning-rate=0.000001");
     // South answers first, because the run ends as soon as west has joined it.
     for (Machine relying : List.of(south, west)) {
-      joins.get(relying).await("Do you rely on these keepers?");
+      joins.get(relying).await("together can read your updates");
       joins.get(relying).answer("yes");
     }
     awaitEnd("noisy");

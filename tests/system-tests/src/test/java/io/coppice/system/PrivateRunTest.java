@@ -6,9 +6,6 @@ import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentRunner;
 import io.coppice.audit.Verification;
-import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.PrivacyBudget;
-import io.coppice.consent.Terms;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
@@ -27,7 +24,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -112,7 +108,7 @@ class PrivateRunTest {
     TrainingPlan twin = without("c", four, "twin", run -> Partners.withNoise(run, 8));
     AgentRunner spent = startOwned(twin, four).getFirst();
     cluster.await("the budget is spent", spent::isRefused);
-    assertThat(spent.fault().orElseThrow()).contains("Together with noisy that is 12.3");
+    assertThat(spent.fault().orElseThrow()).contains("your limit for epsilon to 12.3");
   }
 
   private TrainingPlan without(
@@ -138,15 +134,7 @@ class PrivateRunTest {
                 new AgentIdentity(
                     "of-" + partner,
                     AgentKey.inMemory(cluster.keys("of-" + partner)),
-                    ConsentPolicy.of(
-                        new Terms(
-                            Terms.Listed.of(all.known(), all.known().size(), List.of(partner)),
-                            false,
-                            Terms.Weights.VERIFIED,
-                            true,
-                            Optional.of(PrivacyBudget.Limit.parse("8"))),
-                        Optional.empty(),
-                        Optional.of(memory.resolve(partner + ".budget")))))
+                    TestCluster.owner(all, partner, memory)))
         .map(identity -> cluster.startAgent(run, identity, cluster.share("agent-1")))
         .toList();
   }

@@ -1,6 +1,7 @@
 package io.coppice.system;
 
 import io.coppice.aggregator.AggregatorConfig;
+import io.coppice.console.Coppice;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
@@ -8,7 +9,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.KeyFiles;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Partners;
 import io.coppice.testing.SmallMnist;
@@ -117,9 +117,10 @@ final class ProcessCluster extends TestCluster {
     } catch (IOException e) {
       throw new AssertionError(e);
     }
-    return Programs.program(
-            name,
-            directory,
+    Class<?> main =
+        Set.of("agent", "keeper").contains(command) ? TrialMembers.class : Coppice.class;
+    return new JavaProcess(name, main, directory)
+        .arguments(
             List.of(
                 command,
                 "--bootstrap",
@@ -171,12 +172,6 @@ final class ProcessCluster extends TestCluster {
   JavaProcess startKeeperProcess(Partners partners, String partner, Path memory) {
     try {
       Path key = KeyFiles.write(directory.resolve(partner + ".pem"), partners.key(partner));
-      Path known = directory.resolve("partners.txt");
-      Files.write(
-          known,
-          partners.names().stream()
-              .map(name -> TrustedKeysFile.line(name, partners.key(name).getPublic()))
-              .toList());
       JavaProcess keeper =
           program("keeper-" + partner, KEEPER, 128, "keeper")
               .arguments(
@@ -185,10 +180,8 @@ final class ProcessCluster extends TestCluster {
                       partner,
                       "--key-file",
                       key.toString(),
-                      "--partners",
-                      known.toString(),
                       "--directory",
-                      memory.resolve(partner).toString()));
+                      Files.createDirectories(memory.resolve(partner)).toString()));
       guests.add(start(keeper));
       return keeper;
     } catch (IOException e) {

@@ -4,12 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.schemas.TopicCatalogue.Sizing;
-import io.coppice.schemas.keys.KeyFile;
-import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.JavaProcess;
 import io.coppice.testing.Repository;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -93,25 +90,6 @@ class ProgramsTest {
                 Repository.file("data/mnist").toString()))
         .contains("coppice_agent_runs{agent=\"agent-0-00\"} 0.0");
     assertThat(directory.resolve("slots/00/key.pem")).exists();
-  }
-
-  @Test
-  void keeperShowsItsRuns() throws Exception {
-    Path key = directory.resolve("partner.pem");
-    String line = TrustedKeysFile.line("east", KeyFile.create(key).getPublic());
-    Path partners = Files.writeString(directory.resolve("partners.txt"), line);
-    assertThat(
-            metricsOf(
-                "\"activeRuns\":0",
-                Map.of("COPPICE_KEEPER_PARTNER", "east"),
-                "keeper",
-                "--key-file",
-                key.toString(),
-                "--partners",
-                partners.toString(),
-                "--directory",
-                at("memory")))
-        .contains("coppice_keeper_runs 0.0");
   }
 
   private String at(String name) {

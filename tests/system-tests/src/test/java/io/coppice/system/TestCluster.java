@@ -7,7 +7,8 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.Terms;
+import io.coppice.consent.PartnerHome;
+import io.coppice.consent.PartnerSets;
 import io.coppice.console.CommandRun;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
@@ -20,14 +21,14 @@ import io.coppice.schemas.AgentJoined;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import io.coppice.testing.Partners;
-import io.micrometer.prometheusmetrics.PrometheusConfig;
-import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -46,6 +47,7 @@ import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.common.GroupState;
@@ -64,10 +66,6 @@ abstract class TestCluster implements AutoCloseable {
 
   private final Map<String, RunLog> logs = new HashMap<>();
   private final Map<String, KeeperService> keepers = new HashMap<>();
-
-  /** The metrics of keepers. */
-  final PrometheusMeterRegistry keeperMeters =
-      new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
 
   /** How agents and keepers reach the log, by their names. */
   private Function<String, EventLog> ways = name -> kafka();
@@ -103,23 +101,33 @@ abstract class TestCluster implements AutoCloseable {
   void startKeeper(Partners partners, String partner, Path directory) {
     try {
       KeeperIdentity owner =
-          new KeeperIdentity(
-              partner,
-              partners.key(partner),
-              ConsentPolicy.of(
-                  Terms.TRIAL.with(
-                      Terms.Listed.of(partners.known(), partners.known().size(), List.of()))));
+          new KeeperIdentity(partner, partners.key(partner), owner(partners, partner, directory));
       KeeperService keeper =
           new KeeperService(
               wayOf(partner),
               owner,
               Files.createDirectories(directory.resolve(partner)),
-              keeperMeters);
+              new SimpleMeterRegistry());
       keepers.put(partner, keeper);
       keeper.start();
     } catch (IOException e) {
       throw new AssertionError(e);
     }
+  }
+
+  /** An owner who has agreed to all these partners together, and trusts the operator. */
+  static ConsentPolicy owner(Partners partners, String partner, Path directory) {
+    PartnerHome home = new PartnerHome(partner, directory.resolve(partner + "-answers"));
+    home.subdirectory("");
+    home.rememberTrust(true);
+    home.rememberLimit("8");
+    ConsentPolicy owner = new ConsentPolicy(home);
+    owner.remember(
+        PartnerSets.Word.YES,
+        partners.known().entrySet().stream()
+            .map(key -> new Partner(key.getKey(), key.getValue()))
+            .collect(Collectors.toSet()));
+    return owner;
   }
 
   void stopKeeper(String partner) {

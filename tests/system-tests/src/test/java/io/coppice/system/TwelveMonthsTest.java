@@ -273,12 +273,12 @@ class TwelveMonthsTest extends CoalitionStory {
     operator.run("invite", "south"); // an open invitation must not halt a restart
     reboot(north);
     for (Machine unchanged : List.of(east, west)) {
-      joins.get(unchanged).await("It counts the same people again");
+      joins.get(unchanged).await("counts the same people again");
       joins.get(unchanged).answer("yes");
     }
     starting.await("Run dense-1 is defined");
     // North has more rows now, so the knots differ.
-    agree("dense-1", "north-agent", "Run dense-1 preprocesses your data in a new way");
+    agree("dense-1", "north-agent", "preprocesses them in a new way");
     command("run resume tumours-5");
     awaitEnd("tumours-5");
   }
@@ -304,7 +304,7 @@ class TwelveMonthsTest extends CoalitionStory {
       joins.get(hospital).await(question);
       joins.get(hospital).answer("yes");
     }
-    awaitAbsent(run, waiting, "the owner has not answered");
+    awaitAbsent(run, waiting, UNANSWERED);
     assertThat(command("run status", run)).contains("0 of 1 are done");
     Command terminal = north.start("join");
     terminal.await(question);
@@ -316,7 +316,7 @@ class TwelveMonthsTest extends CoalitionStory {
     // The operator tries to get a sum without west, in a run of all four.
     start("--from last:tumours-1 --quorum 3");
     for (Machine hospital : List.of(east, south, west)) {
-      joins.get(hospital).await("Do you accept that others may learn your update?");
+      joins.get(hospital).await("Others may learn your update");
       joins.get(hospital).answer("no");
     }
     awaitStatus("tumours-8", "the owner has not agreed to these partners, keepers or quorum");
@@ -358,8 +358,9 @@ class TwelveMonthsTest extends CoalitionStory {
     start("--from last:tumours-1 --epsilon 8");
     // Partners accept any weights under noise. So those must not slip into a run without it.
     start("--from tumours-11 --run bare --set privacy.epsilon=none");
-    awaitAbsent("tumours-12", "east-agent", "the owner has not answered");
+    awaitAbsent("tumours-12", "east-agent", UNANSWERED);
     joins.get(east).await("Do you allow epsilon 12.3 in all?");
+    joins.get(east).answer("no");
     joins.get(east).await("that run had noise, so partners accepted any weights");
   }
 

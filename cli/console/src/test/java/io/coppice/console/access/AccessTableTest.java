@@ -86,7 +86,6 @@ class AccessTableTest {
     "agent-00, AGENTS UPDATES SUBMISSIONS METRICS",
     "aggregator, ROUNDS ROSTERS AGGREGATES IMPORTANCE SUMMANDS REJECTS CHECKS CLOSES DIGESTS TICKS",
     "pruning, MASKS CHECKPOINTS METRICS COMMANDS",
-    "keeper, AGENTS UPDATES SUBMISSIONS METRICS",
     "relay, AGENTS UPDATES SUBMISSIONS METRICS",
     "operator, RUNS COMMANDS MODELS METRICS",
     "auditor, ''",
@@ -102,8 +101,6 @@ class AccessTableTest {
         + " ROSTERS CHECKS CLOSES DIGESTS TICKS",
     "pruning, RUNS AGENTS SUBMISSIONS ROUNDS AGGREGATES IMPORTANCE MASKS CHECKPOINTS MODELS"
         + " ROSTERS METRICS",
-    "keeper, RUNS COMMANDS AGENTS UPDATES SUBMISSIONS ROUNDS AGGREGATES IMPORTANCE MASKS"
-        + " CHECKPOINTS MODELS METRICS",
     "relay, RUNS COMMANDS AGENTS UPDATES SUBMISSIONS ROUNDS AGGREGATES IMPORTANCE MASKS"
         + " ROSTERS SUMMANDS CHECKPOINTS MODELS METRICS REJECTS",
   })
@@ -141,8 +138,6 @@ class AccessTableTest {
     "pruning, coppice.evaluator-run-1, true",
     "pruning, coppice-aggregator-4711-1, false",
     "pruning, coppice.agent.agent-00.run-1, false",
-    "keeper, coppice.keeper.clinic-a.run-1, true",
-    "keeper, coppice.agent.agent-00.run-1, false",
     "aggregator, coppice-aggregator-4711-1, true",
     "aggregator, coppice.agent.agent-00.run-1, false",
   })

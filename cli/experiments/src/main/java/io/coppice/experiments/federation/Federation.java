@@ -27,7 +27,6 @@ import io.coppice.page.terminal.RunDisplay;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Plan;
 import io.coppice.planner.SettingsText;
-import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
@@ -49,14 +48,11 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
 
@@ -250,20 +246,11 @@ public final class Federation implements AutoCloseable {
     if (!keepers.isEmpty()) {
       return;
     }
-    Map<String, ByteBuffer> known = new HashMap<>();
-    run.members()
-        .forEach(
-            partner -> known.put(partner.getName(), key(directory, partner.getName()).publicKey()));
     for (String name : run.keepers()) {
       KeeperService keeper =
           new KeeperService(
               log,
-              new KeeperIdentity(
-                  name,
-                  key(directory, name).pair(),
-                  ConsentPolicy.of(
-                      Terms.TRIAL.with(
-                          Terms.Listed.of(known, DefinitionRules.MIN_PARTNERS, List.of())))),
+              new KeeperIdentity(name, key(directory, name).pair(), ConsentPolicy.of(Terms.TRIAL)),
               created(directory.resolve("keepers").resolve(name)),
               new SimpleMeterRegistry());
       keepers.add(keeper);

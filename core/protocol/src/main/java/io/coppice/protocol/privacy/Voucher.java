@@ -88,8 +88,7 @@ public final class Voucher {
     return unless(
         !until.isBefore(today),
         "%s expired on %s, and this machine's date is %s. Check the clocks here and at partner %s."
-            + " Restarting 'coppice join' renews a voucher; for a standalone agent, use"
-            + " 'coppice keys show --line'.",
+            + " Restarting 'coppice join' renews a voucher.",
         subject,
         until,
         today,

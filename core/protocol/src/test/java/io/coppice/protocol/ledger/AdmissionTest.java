@@ -27,7 +27,8 @@ class AdmissionTest {
   void privateTrainingRejectsPartsOfAnExactSum() {
     TrainingRun run =
         Definitions.run("run")
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0))
+            .setPrivacy(
+                new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0, null))
             .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);
     UpdateChecked check = new UpdateChecked();
@@ -45,7 +46,8 @@ class AdmissionTest {
   void numbersOfAnotherWidthAreRejected(int bits, TensorEncoding first, String due) {
     TrainingRun run =
         Definitions.run("run")
-            .setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0))
+            .setPrivacy(
+                new Privacy(List.of(), List.of(), 3, 1.0, null, null, false, null, 0, 0, null))
             .setTrustedKeys(List.of())
             .build();
     run.getEncoding().setDelta(TensorEncoding.INT32);

@@ -82,8 +82,8 @@ public final class Absence {
   }
 
   /** Explains the reason to the operator, as a phrase that follows the agent's name. */
-  static String text(AgentAbsent absent) {
-    return START
+  static String text(RunDefinition run, AgentAbsent absent) {
+    return (absent.getReason() == AbsenceReason.UNANSWERED ? "" : START)
         + switch (absent.getReason()) {
           case DATA -> "the data are not ready; the partner's own terminal shows the details";
           case SAMPLES -> "there are too few samples for a private run";
@@ -92,10 +92,12 @@ public final class Absence {
               "the script's network differs from the run's; the partner's own terminal names the tensor";
           case SCRIPT ->
               "the partner's training code has failed; the partner's own terminal shows the details";
-          case PRIVACY -> "the owner allows only private runs with known partners";
+          case PRIVACY ->
+              run.isPrivate()
+                  ? "it runs 'coppice agent', which joins only open runs; a private run needs 'coppice join'"
+                  : "the owner allows only private runs";
           case CONSENT -> "the owner has not agreed to this run's settings or preprocessing";
-          case UNANSWERED ->
-              "the owner has not answered yet; 'coppice join' shows them the question";
+          case UNANSWERED -> "has not answered yet; 'coppice join' shows the owner the question";
           case DECLINED ->
               "the owner has not agreed to these partners, keepers or quorum; 'coppice run finish' ends the run";
           case NO_KEEPER ->
@@ -132,7 +134,7 @@ public final class Absence {
         (why, all) -> {
           if (all.size() > 1 && why.startsWith(START)) {
             sentences.add(String.join(", ", all) + why.replace(START, " do not take part: "));
-          } else if (all.size() > 1 && why.startsWith(NOT_JOINED)) {
+          } else if (all.size() > 1 && why.startsWith("has not ")) {
             sentences.add(Figures.list(all, MAX_NAMED) + why.replaceFirst("has", " have"));
           } else {
             all.forEach(name -> sentences.add(name + " " + why));

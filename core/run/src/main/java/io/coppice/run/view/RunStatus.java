@@ -129,7 +129,8 @@ public record RunStatus(
       }
       run.silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
-      run.absent().forEach(absent -> missing.put(absent.getAgentId(), Absence.text(absent)));
+      run.absent()
+          .forEach(absent -> missing.put(absent.getAgentId(), Absence.text(run.run(), absent)));
       (run.run().isPrivate() ? unjoined : List.<String>of())
           .forEach(agent -> namePartner(run.run(), agent, missing));
       for (AgentExcluded event : run.excluded().values()) {

@@ -107,7 +107,8 @@ class SumAlgorithmTest {
   @Test
   void onlyDifferentialPrivacyClipsEachUnit() throws InterruptedException {
     assertThat(update(after())).containsExactly(30_000, 40_000);
-    definition.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, false, null, 0, 0));
+    definition.setPrivacy(
+        new Privacy(List.of(), List.of(), 3, 1.0, 8.0, null, false, null, 0, 0, null));
     run = TestRecords.withLayout(definition, run.layout());
     assertThat(update(after())).containsExactly(2990, 3990);
   }

@@ -2,9 +2,9 @@ package io.coppice.partner.python;
 
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
-import io.coppice.partner.Approver;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
+import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.run.TrainingPlan;
@@ -46,15 +46,16 @@ public final class ScriptPartner {
    * Takes part in runs until the script has received the final weights, and no other run needs this
    * partner.
    */
-  public void takePart(Approver approver) throws InterruptedException {
+  public void takePart(TerminalApprover approver) throws InterruptedException {
+    PrintWriter screen = approver.waitingWriter();
     Optional<String> wanted = options.text("run");
-    ScriptTrainer trainer = new ScriptTrainer(pipe, out, () -> hashKey(home.key()), options);
+    ScriptTrainer trainer = new ScriptTrainer(pipe, screen, () -> hashKey(home.key()), options);
     PartnerNode.Builder builder =
         PartnerNode.builder(invitation, home.directory())
             .trainer(trainer)
             .openRuns(options.fields().path("openRuns").asBoolean())
             .approver(approver)
-            .listener(this::print);
+            .listener(event -> approver.whenAnswered(() -> print(event)));
     options.text("keeper").map(Boolean::valueOf).ifPresent(builder::keeper);
     options
         .text("quorum")
@@ -63,7 +64,7 @@ public final class ScriptPartner {
     options.text("maxEpsilon").ifPresent(builder::maxEpsilon);
     try (PartnerNode node = builder.start()) {
       pipe.askInBackground();
-      out.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");
+      screen.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");
       node.awaitParameters(wanted, (run, weights) -> handOver(trainer.run(run), weights));
     } catch (SuspectModelException e) {
       String opened = "coppice.open(\"%s\", \"%s\")".formatted(home.directory(), e.runId());

@@ -48,7 +48,7 @@ class SumRulesTest {
     TrainingRun run = Definitions.run("run").build();
     String network = given.get("convolution").asBoolean() ? "lenet5" : "logistic";
     run.setArchitecture(new Architecture(network, List.of(1, 28, 28), 10, null));
-    run.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.6, null, null, false, null, 0, 0));
+    run.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.6, null, null, false, null, 0, 0, null));
     run.getParticipation().setParticipants((Integer) given.get("participants").numberValue());
     run.setData(new DataDefinition());
     run.getData().setShares(given.get("shares").valueStream().map(JsonNode::asDouble).toList());
