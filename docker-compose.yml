@@ -6,8 +6,8 @@
 #   agent --updates--> aggregator --aggregates--> pruning-service --masks--> agent
 #
 # Each arrow is a Kafka topic. deploy/docker/common.yml has the limits, health checks and Kafka's
-# settings. Beside it, private.yml adds keepers and a relay, and monitoring.yml adds Grafana: see
-# docs/docker.md.
+# settings. Beside it, private.yml trains with secure aggregation, and monitoring.yml adds Grafana:
+# see docs/docker.md.
 
 name: coppice
 

@@ -1,7 +1,7 @@
 # Two images, from the sources. They need nothing but Docker, and build for x86-64 and ARM64.
 #
 #   docker build -f deploy/docker/Dockerfile -t coppice .                        # all programs
-#   docker build -f deploy/docker/Dockerfile --target agent -t coppice-agent .   # agents and keepers only
+#   docker build -f deploy/docker/Dockerfile --target agent -t coppice-agent .   # only agent and join
 #
 # With --build-arg WARM_UP=true, programs start in half the time. That adds about 90 s to the build,
 # and 230 MB to the image.

@@ -137,6 +137,15 @@ services:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]
 
+  # 'coppice join' opens no port. It counts as healthy once it has its owner's consent.
+  partner:
+    <<: *command
+    healthcheck:
+      <<: *health
+      start_period: 300s
+      start_interval: 2s
+      test: [CMD, test, -e, home/consent.json]
+
   builds-image:
     <<: *program
     # A snapshot says 'build', so its image is never stale. A release says 'missing': pull it from

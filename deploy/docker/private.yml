@@ -1,70 +1,70 @@
-# Adds to docker-compose.yml: a run with secure aggregation, in which the six agents belong to
-# three partners. It has no differential privacy, so its sums can still reveal samples
-# (docs/privacy.md).
+# Adds to docker-compose.yml: three partners train with secure aggregation, instead of the six agents.
+# Each runs 'coppice join', and reaches the log through the relay, as a real partner does. The run has no
+# differential privacy, so its sums can still reveal samples (docs/privacy.md).
 #
 #   export COMPOSE_FILE=docker-compose.yml:deploy/docker/private.yml
 #   docker compose up
+#
+# For real partners, take relay.yml instead.
 
-x-keys: &keys
-  keys: {condition: service_completed_successfully}
+x-coalition: &coalition trial-coalition:/var/lib/coppice/coalition
+x-files: &files partners:/var/lib/coppice/partners
 
-x-keeper: &keeper
-  extends: {file: deploy/docker/common.yml, service: program}
-  environment:
-    COPPICE_BOOTSTRAP: brokers:19092
-    COPPICE_KEEPER_PARTNERS: partners/partners.txt
-  volumes: ["partners:/var/lib/coppice/partners"]
-  mem_limit: 352m
+# The list of keys and these options answer all questions, because nobody is there to ask.
+x-partner: &partner
+  extends: {file: deploy/docker/common.yml, service: partner}
+  command: [join, invitation, --dir, home, --data, digits, --partners, partners.json, --trust-operator, --max-epsilon, none]
+  volumes: [*files]
+  mem_limit: 512m
   depends_on:
-    <<: *keys
-    registry: {condition: service_healthy}
+    invite: {condition: service_completed_successfully}
 
 services:
-  # Creates the keys of all partners and agents, and ends. In a real run, each partner makes its
-  # own.
-  keys:
-    extends: {file: deploy/docker/common.yml, service: command}
-    restart: on-failure:5
-    command: [keys, trial, --out, partners, --slots, slots, --agents, "${COPPICE_PARTITION_COUNT:-20}"]
-    volumes: ["partners:/var/lib/coppice/partners", "slots:/var/lib/coppice/slots"]
-    mem_limit: 256m
-
-  # Each partner has a keeper. Only all keepers together can unblind the sum of a round's updates.
-  keeper-a:
-    <<: *keeper
-    command: [keeper, --partner, partner-a, --key-file, partners/partner-a/key.pem, --directory, partners/partner-a/memory]
-
-  keeper-b:
-    <<: *keeper
-    command: [keeper, --partner, partner-b, --key-file, partners/partner-b/key.pem, --directory, partners/partner-b/memory]
-
-  keeper-c:
-    <<: *keeper
-    command: [keeper, --partner, partner-c, --key-file, partners/partner-c/key.pem, --directory, partners/partner-c/memory]
-
-  agent:
-    depends_on: *keys
-
-  run:
-    volumes: ["./deploy/docker/run-private.yaml:/etc/coppice/run.yaml:ro", "partners:/etc/coppice/partners:ro"]
-    environment: {RUN_FILE: run-private.yaml}
-    depends_on: *keys
-
-  # Lets partners elsewhere take part, once 'coppice invite' has invited them: docs/coalitions.md.
   relay:
-    extends: {file: deploy/docker/common.yml, service: serves-partners}
+    extends: {file: deploy/docker/common.yml, service: program}
+    command: [relay, --name, relay]
     environment: {COPPICE_BOOTSTRAP: "brokers:19092"}
-    # With COPPICE_USER, it runs as that user, and shares the directory ./coalition with commands on
-    # this machine. Otherwise it has a volume.
-    user: &operator ${COPPICE_USER:-10001}
-    volumes: &coalition ["${COPPICE_USER:+./}coalition:/var/lib/coppice/coalition"]
+    volumes: [*coalition]
+    mem_limit: 384m
     depends_on:
       registry: {condition: service_healthy}
 
+  # Gives each partner a key, an invitation and its digits, and ends.
+  invite:
+    extends: {file: deploy/docker/common.yml, service: command}
+    entrypoint: [bash, /etc/coppice/make-partners, partners, partner-a, partner-b, partner-c]
+    volumes: [*coalition, *files, "./deploy/charts/coppice/files/make-partners:/etc/coppice/make-partners:ro"]
+    mem_limit: 256m
+    depends_on:
+      relay: {condition: service_started}
+
+  # Each partner trains, and runs a keeper. Only all keepers together can unblind the sum of a round's updates.
+  partner-a:
+    <<: *partner
+    working_dir: /var/lib/coppice/partners/partner-a
+
+  partner-b:
+    <<: *partner
+    working_dir: /var/lib/coppice/partners/partner-b
+
+  partner-c:
+    <<: *partner
+    working_dir: /var/lib/coppice/partners/partner-c
+
+  agent:
+    scale: 0
+
+  run:
+    volumes: [*coalition, "./deploy/docker/run-private.yaml:/etc/coppice/run.yaml:ro"]
+    environment: {RUN_FILE: run-private.yaml}
+    depends_on:
+      partner-a: {condition: service_healthy}
+      partner-b: {condition: service_healthy}
+      partner-c: {condition: service_healthy}
+
   coppice:
-    user: *operator
-    volumes: *coalition
+    volumes: [*coalition]
 
 volumes:
   partners:
-  coalition:
+  trial-coalition:

@@ -3,17 +3,13 @@ run: digits-private
 seed: 1
 rounds: 50
 
-privacy:                  # nobody can read a single agent's update: docs/privacy.md
-  partners: partners/partners.txt
+privacy: true             # nobody can read a single partner's update: docs/privacy.md
 
 model:
   network: lenet5
 
 agents:
-  expected: 6             # the run starts with this many; later agents join the next round
-  quorum: 3
   deadline: 2m
-  trusted-keys: partners/trusted-keys.txt
 
 training:
   local-steps: 20

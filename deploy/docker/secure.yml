@@ -4,7 +4,7 @@
 #   docker compose -f docker-compose.yml -f deploy/docker/secure.yml up
 #
 # Clients use SASL_SSL with SCRAM-SHA-512. Brokers, controllers and the administrator use certificates on separate listeners.
-# Its run is open. It cannot be combined with private.yml, whose keepers have no users.
+# Its run is open. It has its own relay, so it cannot be combined with private.yml or relay.yml.
 
 x-users: &users
   access: {condition: service_completed_successfully}
@@ -84,7 +84,7 @@ services:
       - ./deploy/docker/secrets/operator/trusted-keys.txt:/etc/coppice/trusted-keys.txt:ro
       - ./deploy/docker/secrets/operator/client.properties:/etc/coppice/client.properties:ro
 
-  # As in private.yml.
+  # As in relay.yml.
   relay:
     extends: {file: deploy/docker/common.yml, service: serves-partners}
     user: &operator ${COPPICE_USER:-10001}

@@ -55,9 +55,9 @@ console:
 
 # Agents with handwritten digits, and a run for them.
 trial:
-  agents: 0               # up to 20. They belong to three partners in turn
-  private: true           # with a keeper for each partner
-  # A run file, as 'coppice run example' prints it. The chart adds agents.expected and the keys.
+  agents: 0               # 3 in a private trial, or up to 20 in an open one
+  private: true           # each agent is then a partner that runs 'coppice join'
+  # A run file, as 'coppice run example' prints it. The chart adds agents.expected.
   run:
     run: digits
     seed: 1
@@ -69,9 +69,8 @@ trial:
     evaluation: {every: 5}
   agent:
     resources: {requests: {cpu: 50m}, limits: {memory: 352Mi}}
-  keeper:
-    storage: 1Gi
-    resources: {requests: {cpu: 50m}, limits: {memory: 352Mi}}
+  partner:
+    resources: {requests: {cpu: 50m}, limits: {memory: 512Mi}}
 
 # For the Prometheus operator: a PodMonitor, and a PrometheusRule with the alerts of docs/metrics.md.
 podMonitor:

@@ -37,8 +37,12 @@ labels:
 {{/* A pod up to its containers. It may have a list of volumes. */}}
 {{- define "coppice.pod" -}}
 {{- $all := .root.Values -}}
+{{- $sharesClaim := and (include "coppice.hasPartners" .root) (regexMatch "^(console|run|partner-.)$" .name) -}}
 metadata:
   labels: {{- include "coppice.selector" . | nindent 4 }}
+    {{- if $sharesClaim }}
+    app.kubernetes.io/part-of: {{ include "coppice.name" .root }}-trial
+    {{- end }}
   {{- with $all.podAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -58,6 +62,13 @@ spec:
   {{- end }}
   {{- with $all.nodeSelector }}
   nodeSelector: {{ toJson . }}
+  {{- end }}
+  {{- if $sharesClaim }}
+  affinity: # the trial's claim allows only one node
+    podAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        - topologyKey: kubernetes.io/hostname
+          labelSelector: {matchLabels: {app.kubernetes.io/part-of: {{ include "coppice.name" .root }}-trial}}
   {{- end }}
   {{- with $all.tolerations }}
   tolerations: {{ toJson . }}
@@ -135,10 +146,12 @@ storageClassName: {{ quote . }}
 {{- end }}
 {{- end }}
 
-{{/* Makes partners.txt and trusted-keys.txt from the keys of a trial. Only this container sees all keys. */}}
-{{- define "coppice.lists" -}}
-- name: lists
-  args: [keys, trial, --keys, /etc/coppice/keys, --out, /tmp/partners, --agents, {{ .agents | quote }}]
-  {{- include "coppice.container" . | nindent 2 }}
-    - {name: keys, mountPath: /etc/coppice/keys, readOnly: true}
+{{/* "true" in a private trial. */}}
+{{- define "coppice.hasPartners" -}}
+{{ if and .Values.trial.agents .Values.trial.private }}true{{ end }}
+{{- end }}
+
+{{/* The volume with the relay's directory. A trial has its own, which also holds its partners. */}}
+{{- define "coppice.coalition" -}}
+- {name: coalition, persistentVolumeClaim: {claimName: {{ include "coppice.name" . }}-{{ if include "coppice.hasPartners" . }}trial{{ else }}relay{{ end }}}}
 {{- end }}

@@ -26,8 +26,11 @@
   {{- end }}
 {{- end }}
 {{- with .Values.trial }}
-  {{- if and .private .agents (lt (int .agents) 3) }}
-    {{- fail (printf "trial.agents is %d; a private run needs at least 3, or set trial.private=false." (int .agents)) }}
+  {{- if and .private .agents (ne (int .agents) 3) }}
+    {{- fail (printf "trial.agents is %d; a private trial has 3 partners, so take 3, or set trial.private=false." (int .agents)) }}
+  {{- end }}
+  {{- if and .private .agents $.Values.relay.host }}
+    {{- fail "relay.host is for real partners, who must not share a coalition with those of a private trial: set trial.agents=0." }}
   {{- end }}
   {{- if hasKey .run "privacy" | and (not (and .private (kindIs "map" .run.privacy))) }}
     {{- fail "trial.run.privacy takes only the settings of a private run; trial.private switches privacy on and off." }}

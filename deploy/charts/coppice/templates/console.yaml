@@ -1,7 +1,9 @@
 {{- /* The relay runs in the console's pod, because 'coppice invite' and 'coppice run start' use its directory. */ -}}
 {{- $part := dict "root" . "name" "console" "values" .Values.console }}
 {{- $relay := dict "root" . "name" "relay" "values" .Values.relay }}
-{{- $host := .Values.relay.host }}
+{{- $isTrial := include "coppice.hasPartners" . }}
+{{- $host := ternary (print (include "coppice.name" .) "-relay") .Values.relay.host (not (empty $isTrial)) }}
+{{- $type := ternary "ClusterIP" .Values.relay.service.type (not (empty $isTrial)) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "coppice.metadata" $part | nindent 2 }}
@@ -13,7 +15,7 @@ spec:
     {{- include "coppice.pod" $part | nindent 4 }}
         - {name: work, emptyDir: {}}
         {{- if $host }}
-        - {name: coalition, persistentVolumeClaim: {claimName: {{ include "coppice.name" . }}-relay}}
+        {{- include "coppice.coalition" . | nindent 8 }}
         {{- include "coppice.client" $relay | nindent 8 }}
         {{- end }}
       containers:
@@ -22,7 +24,7 @@ spec:
           {{- include "coppice.container" $part | nindent 10 }}
             - {name: work, mountPath: /var/lib/coppice}
             {{- if $host }}
-            - {name: coalition, mountPath: /var/lib/coppice/coalition}
+            - {name: coalition, mountPath: /var/lib/coppice/coalition{{ if $isTrial }}, subPath: coalition{{ end }}}
             {{- end }}
         {{- if $host }}
         - name: relay
@@ -30,12 +32,12 @@ spec:
           {{- include "coppice.health" . | nindent 10 }}
             - {name: relay, containerPort: 8443}
           {{- include "coppice.container" $relay | nindent 10 }}
-            - {name: coalition, mountPath: /var/lib/coppice/coalition}
+            - {name: coalition, mountPath: /var/lib/coppice/coalition{{ if $isTrial }}, subPath: coalition{{ end }}}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  {{- include "coppice.metadata" $relay | nindent 2 }}
+  {{- include "coppice.metadata" (ternary (dict "root" . "name" "trial") $relay (not (empty $isTrial))) | nindent 2 }}
   annotations:
     helm.sh/resource-policy: keep # partners trust the key in it
 spec: {{- include "coppice.claim" $relay | nindent 2 }}
@@ -48,8 +50,8 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 spec:
-  type: {{ .Values.relay.service.type }}
-  {{- if ne .Values.relay.service.type "ClusterIP" }}
+  type: {{ $type }}
+  {{- if ne $type "ClusterIP" }}
   externalTrafficPolicy: Local # the relay limits clients by their addresses, so it must see them
   {{- end }}
   selector: {{- include "coppice.selector" $part | nindent 4 }}

@@ -1,4 +1,4 @@
-{{- if .Values.trial.agents }}
+{{- if and .Values.trial.agents (not .Values.trial.private) }}
 {{- $part := dict "root" . "name" "agent" "values" .Values.trial.agent }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -19,7 +19,6 @@ spec:
             - agent
             - --id=agent-$(INDEX)
             - --key-file=/etc/coppice/agent.pem
-            - --budget=/tmp/budget # the digits are public, so a new pod may start with a new budget
             - --data=/opt/coppice/data/mnist
             - --partition=dirichlet:0.5
             - --partition-index=$(INDEX)

@@ -1,8 +1,8 @@
-{{- if .Values.trial.agents }}
+{{- if and .Values.trial.agents (not .Values.trial.private) }}
 {{- $before := (lookup "v1" "Secret" .Release.Namespace (print (include "coppice.name" .) "-trial-keys")).data | default dict }}
-{{- $names := list "partner-a" "partner-b" "partner-c" }}
+{{- $names := list }}
 {{- range until 20 }}{{ $names = append $names (print "agent-" .) }}{{ end }}
-# The keys of all partners, and of all agents that a trial may get. In a real run, nobody has them all.
+# The keys of all agents that an open trial may get.
 apiVersion: v1
 kind: Secret
 metadata:
