@@ -34,6 +34,7 @@ const navigation = {
     Kubernetes: 'docs/kubernetes.md',
     'Your own Kafka': 'docs/kafka.md',
     'Devices in the field': 'docs/field.md',
+    'Open runs': 'docs/open-runs.md',
     'Size, back up and upgrade': 'docs/operations.md',
     Troubleshooting: 'docs/troubleshooting.md',
   },
