@@ -125,7 +125,7 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
     if (bytes == null) {
       return null;
     }
-    if (bytes.length < HEADER_BYTES || bytes[0] != MAGIC) {
+    if (!namesSchema(ByteBuffer.wrap(bytes))) {
       throw new SerializationException(
           "not in Confluent's wire format (a zero byte, then a 4-byte schema id)");
     }
@@ -150,6 +150,11 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
       throw new SerializationException(
           "not a readable " + schema.getName() + ": " + e.getMessage(), e);
     }
+  }
+
+  /** Whether a value starts with the wire format's header. The schema id may be unknown. */
+  public static boolean namesSchema(ByteBuffer value) {
+    return value.remaining() >= HEADER_BYTES && value.get(value.position()) == MAGIC;
   }
 
   private Written<T> written(int id) {

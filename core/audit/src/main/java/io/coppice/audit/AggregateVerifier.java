@@ -173,8 +173,8 @@ final class AggregateVerifier implements AutoCloseable {
    *
    * @throws Violation if there is one
    */
-  void checkEnd() {
-    partitions.forEach(PartitionVerifier::checkEnd);
+  void checkEnd(Junk junk) {
+    partitions.forEach(partition -> partition.checkEnd(junk));
   }
 
   @Override

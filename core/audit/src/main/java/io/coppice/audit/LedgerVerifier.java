@@ -50,6 +50,7 @@ final class LedgerVerifier implements AutoCloseable {
   private final CommandVerifier commands;
   private final ShortLedgerVerifier shown;
   private final RunState state;
+  private final Junk junk;
 
   private long lastOffset = -1;
   private Long firstOpenedAt;
@@ -59,6 +60,14 @@ final class LedgerVerifier implements AutoCloseable {
   private RunStopped earlyEnd;
 
   LedgerVerifier(EvidenceSource source, TrainingPlan run) {
+    this(source, run, new Junk());
+  }
+
+  /**
+   * @param junk collects the junk after the run's end
+   */
+  LedgerVerifier(EvidenceSource source, TrainingPlan run, Junk junk) {
+    this.junk = junk;
     this.run = run;
     this.source = source;
     this.state = new RunState(run);
@@ -110,9 +119,17 @@ final class LedgerVerifier implements AutoCloseable {
    */
   void checkNothingElseShown() throws InterruptedException {
     Optional<LogRecord> more = shown.next();
+    while (more.filter(this::skips).isPresent()) {
+      more = shown.next();
+    }
     if (more.isPresent() && (finished != null || !hasGrown())) {
       throw Violation.at(more.get(), "", "Agents were shown an entry that the ledger lacks.");
     }
+  }
+
+  /** Skips junk only after the run's end, because earlier junk may have replaced an entry. */
+  private boolean skips(LogRecord record) {
+    return finished != null && junk.take(record);
   }
 
   /** The entry that finishes the run; null until it is read. */
@@ -142,6 +159,9 @@ final class LedgerVerifier implements AutoCloseable {
 
   private Optional<ClosedRound> take(LogRecord record) {
     lastOffset = record.offset();
+    if (skips(record)) {
+      return Optional.empty();
+    }
     LedgerEntry entry = PeekingCursor.value(record, LedgerEntry.class);
     if (!entry.getRunId().equals(run.id())) {
       throw Violation.at(record, "runId", "The entry belongs to run " + entry.getRunId() + ".");

@@ -129,11 +129,11 @@ final class PartitionVerifier implements AutoCloseable {
    *
    * @throws Violation if there is one
    */
-  void checkEnd() {
-    cursor(Topic.AGGREGATES).expectEnd("The run has no further aggregate.");
-    cursor(Topic.IMPORTANCE).expectEnd("The run has no further aggregate.");
+  void checkEnd(Junk junk) {
+    cursor(Topic.AGGREGATES).expectEnd(junk, "The run has no further aggregate.");
+    cursor(Topic.IMPORTANCE).expectEnd(junk, "The run has no further aggregate.");
     if (run.hasShortLedger()) {
-      cursor(Topic.SUMMANDS).expectEnd("The run has no further aggregate.");
+      cursor(Topic.SUMMANDS).expectEnd(junk, "The run has no further aggregate.");
     }
   }
 

@@ -38,11 +38,12 @@ final class PeekingCursor implements AutoCloseable {
   }
 
   /**
-   * Checks that there is no further record.
+   * Checks that there is no further record, except junk.
    *
    * @throws Violation if there is one
    */
-  void expectEnd(String otherwise) {
+  void expectEnd(Junk junk, String otherwise) {
+    skipWhile(junk::take);
     Failures.throwIf(peek(), more -> Violation.at(more, "", otherwise));
   }
 

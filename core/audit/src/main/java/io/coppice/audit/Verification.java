@@ -3,13 +3,16 @@ package io.coppice.audit;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.protocol.log.LogPosition;
 import io.coppice.schemas.RoundValidated;
 import io.coppice.schemas.RunStopped;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * The result of a verification.
@@ -35,6 +38,7 @@ import java.util.Optional;
  * @param scores the validation scores, oldest first, from the signed sums
  * @param pending the record that the log does not hold yet; empty if none is missing
  * @param withoutVerdict submissions after the last closed round, which have no verdict
+ * @param junk the {@link Junk} that was skipped after the end of a finished run
  * @param violation the first violation; empty if there is none
  */
 public record Verification(
@@ -58,9 +62,11 @@ public record Verification(
     @JsonIgnore List<RoundValidated> scores,
     @JsonIgnore Optional<String> pending,
     int withoutVerdict,
+    @JsonIgnore List<LogPosition> junk,
     @JsonIgnore Optional<Violation> violation) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
+  private static final int NAMED_JUNK = 5;
 
   /** Whether there is no violation. */
   @JsonProperty
@@ -80,6 +86,19 @@ public record Verification(
                 .formatted(sealedRound == null ? "" : " after " + Figures.round(sealedRound)));
   }
 
+  /** Appends a sentence that names the junk to a verdict, if there is any junk. */
+  public String withJunk(String verdict) {
+    if (junk.isEmpty()) {
+      return verdict;
+    }
+    return "%s Ignored %s after the run's end: %s%s."
+        .formatted(
+            verdict,
+            Figures.count(junk.size(), "junk record"),
+            junk.stream().limit(NAMED_JUNK).map(String::valueOf).collect(Collectors.joining(", ")),
+            junk.size() > NAMED_JUNK ? " and " + (junk.size() - NAMED_JUNK) + " more" : "");
+  }
+
   /** The result for programs (docs/audit.md). */
   public ObjectNode json() {
     ObjectNode json = JSON.valueToTree(this);
@@ -94,6 +113,14 @@ public record Verification(
     missingNoise.ifPresent(warning -> json.put("missingNoise", warning.text()));
     missingNoise.ifPresent(warning -> json.putArray("diagnostics").add(warning.toJson()));
     pending.ifPresent(missing -> json.put("pending", missing));
+    ArrayNode skipped = json.putArray("junk");
+    junk.forEach(
+        at ->
+            skipped
+                .addObject()
+                .put("topic", at.topic().suffix())
+                .put("partition", at.partition())
+                .put("offset", at.offset()));
     violation.ifPresent(
         fault -> {
           ObjectNode found =

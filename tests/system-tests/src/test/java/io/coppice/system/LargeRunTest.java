@@ -37,6 +37,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -185,6 +186,22 @@ class LargeRunTest {
     Verification verification = verifyBundle(original);
     assertThat(verification.violation()).isEmpty();
     assertThat(verification.finished()).isTrue();
+  }
+
+  @Test
+  void toleratesJunkAfterTheEndOfEachList() throws Exception {
+    MemoryEvidence log = original.copy();
+    List<String> junk =
+        Stream.of(Topic.ROSTERS, Topic.ROUNDS, Topic.SUMMANDS)
+            .map(topic -> log.addJunk(original.all(topic).getLast()).position())
+            .toList();
+    Verification verification = verifyBundle(log);
+    assertThat(verification.violation()).isEmpty();
+    assertThat(verification.junk()).map(String::valueOf).isEqualTo(junk);
+
+    LogRecord end = entry(Topic.ROUNDS, RunFinished.class);
+    log.add(Topic.ROUNDS, end.partition(), end.key(), end.value());
+    assertThat(violation(log)).hasMessageContaining("an entry that the ledger lacks");
   }
 
   @Test

@@ -343,7 +343,7 @@ class TamperTest {
         null,
         "not in Confluent's wire format",
         3,
-        null);
+        ByteBuffer.wrap(new byte[] {1, 2, 3}));
   }
 
   @Test

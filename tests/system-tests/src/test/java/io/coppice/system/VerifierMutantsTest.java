@@ -27,6 +27,7 @@ import io.coppice.schemas.UpdateShard;
 import io.coppice.testing.Definitions;
 import io.coppice.testing.Fuzzing;
 import io.coppice.testing.Partners;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.KeyPair;
@@ -267,7 +268,7 @@ class VerifierMutantsTest {
         value,
         fault,
         raw.value() == null ? 0 : raw.value().length,
-        null);
+        fault == null ? null : ByteBuffer.wrap(raw.value()));
   }
 
   private void replace(MemoryEvidence log, LogRecord record, LogRecord inserted) {

@@ -10,6 +10,8 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -77,6 +79,34 @@ public final class MemoryEvidence implements EvidenceSource {
     long last = in(topic, partition).isEmpty() ? 6 : in(topic, partition).lastKey();
     long offset = last + 1 + (last % 5 == 0 ? 1 : 0);
     put(new LogRecord(topic, partition, offset, 1_000 + offset, key, value, null, 100, null));
+  }
+
+  /** Appends a line of text to the partition of a record, with the run's id as its key. */
+  public LogRecord addJunk(LogRecord beside) {
+    return addRaw(beside, runs().getFirst().id(), "hello".getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Appends an undecodable value to the partition of a record. Its timestamp is older than the run,
+   * and its fault always claims that it is junk, because the audit must trust neither.
+   *
+   * @param value null for a tombstone
+   */
+  public LogRecord addRaw(LogRecord beside, String key, byte[] value) {
+    NavigableMap<Long, LogRecord> partition = in(beside.topic(), beside.partition());
+    LogRecord record =
+        new LogRecord(
+            beside.topic(),
+            beside.partition(),
+            partition.isEmpty() ? 0 : partition.lastKey() + 1,
+            0,
+            key,
+            null,
+            value == null ? null : "not in Confluent's wire format",
+            value == null ? 0 : value.length,
+            value == null ? null : ByteBuffer.wrap(value));
+    put(record);
+    return record;
   }
 
   /** A copy to tamper with; this log stays as it is. */
