@@ -12,6 +12,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
@@ -133,6 +134,7 @@ class DemoLogTest {
       assertThat(undisturbed.err()).isEmpty();
       assertThat(withoutTime(undisturbed)).isEqualTo(withoutTime(audit));
       verifiesAllRunsIfNoneIsNamed();
+      junkAfterTheEndIsNamed();
 
       LogPosition position = forgeAnAggregate(run);
       CommandRun forged = onLog("audit", "verify", run);
@@ -488,6 +490,35 @@ class DemoLogTest {
     return (double) correct / (lines.size() - 1);
   }
 
+  private void junkAfterTheEndIsNamed() throws Exception {
+    try (var producer =
+        new KafkaProducer<>(log.kafka(), new StringSerializer(), new StringSerializer())) {
+      for (Topic topic : Topic.values()) {
+        String name = log.name(topic);
+        for (int p = 0; p < producer.partitionsFor(name).size(); p++) {
+          producer.send(new ProducerRecord<>(name, p, run, "hello")).get();
+          if (!topic.configs().containsValue("compact")) { // these refuse records without a key
+            producer.send(new ProducerRecord<>(name, p, null, "hello")).get();
+          }
+        }
+      }
+    }
+    CommandRun audit = onLog("audit", "verify", run);
+    assertThat(audit.exitCode()).as(audit.err()).isZero();
+    ShownOutput.in("docs/audit.md", "junk record")
+        .varying("1 junk record", "rounds-0@57")
+        .assertPrinted(audit.out());
+    String named = audit.out().substring(audit.out().indexOf("Ignored "));
+    assertThat(named).hasLineCount(1).contains(" junk records ", "rounds-");
+
+    Path result = temporary.resolve("result");
+    assertThat(onLog("result", run, "--out=" + result).out()).contains(named);
+    Path model = result.resolve("model.onnx");
+    assertThat(audit("verify", "--bundle", result.resolve("proof"), "--model", model).out())
+        .contains(model + " is verified")
+        .endsWith(named);
+  }
+
   private void writeAnUnreadableSubmission() throws Exception {
     try (var producer =
         new KafkaProducer<>(log.kafka(), new StringSerializer(), new ByteArraySerializer())) {
@@ -510,7 +541,9 @@ class DemoLogTest {
       AggregateShard last = null;
       while (!reader.hasReachedEnd()) {
         for (LogReader.Entry entry : reader.poll(Duration.ofMillis(200))) {
-          last = serdes.aggregates.deserialize("aggregates", entry.value());
+          if (LogRecord.of(entry, serdes).value() instanceof AggregateShard aggregate) {
+            last = aggregate;
+          }
         }
       }
       last.getValues().put(3, (byte) (last.getValues().get(3) ^ 0x40));

@@ -175,7 +175,7 @@ final class AuditVerifyCommand extends Subcommand {
     } else if (runHolds) {
       print(
           result, run, PrivacyGuarantee.of(run, () -> TrainingPlans.among(source.runs())), seconds);
-      ofModel.ifPresent(this::print);
+      ofModel.ifPresent(verdict -> print(verdict, result));
     } else {
       printFaults(result, faults);
     }
@@ -236,9 +236,9 @@ final class AuditVerifyCommand extends Subcommand {
     err.printVerdict(false, "Run " + result.runId() + " is NOT verified: " + reason);
   }
 
-  private void print(ModelVerifier.Verdict verdict) {
+  private void print(ModelVerifier.Verdict verdict, Verification result) {
     verdict.notProved().forEach(what -> out.println("Not proved: " + what + "."));
-    String reason = verdict.reason() + ".";
+    String reason = result.withJunk(verdict.reason() + ".");
     switch (verdict.status()) {
       case VERIFIED -> out.printVerdict(true, modelPath + " is verified: " + reason);
       case DIFFERENT -> err.printVerdict(false, modelPath + " is NOT verified: " + reason);
@@ -298,7 +298,8 @@ final class AuditVerifyCommand extends Subcommand {
           result.head(),
           adviceOn(result.head()));
     }
-    out.printVerdict(true, "Run " + run.id() + " is verified" + extent(result) + ".");
+    out.printVerdict(
+        true, result.withJunk("Run " + run.id() + " is verified" + extent(result) + "."));
   }
 
   /** The verifier has found {@code --seal} in the ledger, but perhaps not at its end. */

@@ -105,7 +105,8 @@ public final class ResultCommand extends Subcommand {
       PrivacyGuarantee.bundleWarning(run, proof).ifPresent(out::println);
       view.validation().prove(verified.run().scores());
       Optional<RoundProgress> best = ResultChoice.of(view).best();
-      out.printf("Run %s is verified. Its seal is %s.%n", run.id(), verified.run().head());
+      String proved = "Run %s is verified. Its seal is %s.".formatted(run.id(), view.seal());
+      out.println(verified.run().withJunk(proved));
       view.protection().ofModel().forEach(out::println);
       if (!run.algorithm().trainsNetwork()) {
         RunModels.newest(open.log(), run)
