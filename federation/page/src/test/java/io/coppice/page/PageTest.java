@@ -16,6 +16,7 @@ import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Violation;
 import io.coppice.common.model.Mask;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.page.terminal.PlainDisplay;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
@@ -30,10 +31,13 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import io.coppice.testing.Definitions;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.security.KeyPair;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -210,7 +214,7 @@ class PageTest {
         assertThat(rows.get(round.round()))
             .startsWith(round.round() + "\t")
             .contains(
-                String.format(Locale.ROOT, "%.2f\u00a0%%", 100 * round.mask().density()),
+                String.format(Locale.ROOT, "%.2f\u00a0%%", 100 * round.verdict().orElseThrow().density()),
                 String.format(Locale.ROOT, "%.2f", round.seconds()));
         round
             .verdict()
@@ -219,6 +223,36 @@ class PageTest {
                     assertThat(rows.get(round.round()))
                         .contains(String.format(Locale.ROOT, "%.4f", verdict.loss())));
       }
+    }
+  }
+
+  @Test
+  void aScoreComesWithItsOwnRoundAndDensity() throws Exception {
+    try (WrittenRun run = newRun("pruned", 20);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      do {
+        run.playRound(0.709);
+      } while (run.mask().density() == 1);
+      int tested = run.round();
+      run.write(
+          () -> {
+            run.open();
+            run.close(AGENTS);
+          });
+      Page page = context.newPage();
+      page.navigate(address("run/pruned"));
+
+      assertThat(page.locator("#first")).hasCount(0);
+      assertThat(page.locator(".lead"))
+          .containsText(
+              "This score is from round %d, with 100 %% of the weights. After round %d, the model has %d %%."
+                  .formatted(tested, run.round(), Math.round(100 * run.mask().density())));
+      assertThat(page.locator("h1")).hasText("70.9 % accuracy with all weights");
+      assertThat(page.locator(".numbers")).containsText("density100.00 %");
+      StringWriter printed = new StringWriter();
+      new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))
+          .show(RunView.of(log, run.run()));
+      assertThat(printed.toString().lines()).last().asString().contains("density 1.0000, then density 0.");
     }
   }
 

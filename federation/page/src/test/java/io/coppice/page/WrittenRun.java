@@ -51,6 +51,9 @@ final class WrittenRun implements AutoCloseable {
   private final Random random = new Random(1);
   private MaskPublished mask;
 
+  /** The density during the last closed round. A model is tested before it is pruned. */
+  private double trainedDensity = 1;
+
   /** Defines a run and writes everything up to its first round. */
   WrittenRun(EventLog log, TrainingRun definition) throws InterruptedException {
     this(log, definition, 1);
@@ -155,6 +158,7 @@ final class WrittenRun implements AutoCloseable {
             NONE,
             NONE,
             0));
+    trainedDensity = mask.getDensity();
     if (run.newMaskAfter(round())) {
       publish(0.9 * mask.getDensity());
     }
@@ -165,7 +169,13 @@ final class WrittenRun implements AutoCloseable {
   }
 
   void evaluate(double accuracy) {
-    metric(new RoundEvaluated(round(), "evaluator", 100, accuracy, 1 - accuracy, 1.0, 0.1, null));
+    evaluate(accuracy, null);
+  }
+
+  private void evaluate(double accuracy, ClassAnswers answers) {
+    metric(
+        new RoundEvaluated(
+            round(), "evaluator", 100, accuracy, 1 - accuracy, trainedDensity, 0.1, answers));
   }
 
   /** Plays a whole round with all agents. */
@@ -176,8 +186,7 @@ final class WrittenRun implements AutoCloseable {
   /** Plays a round whose model gets so many of each class's test samples right. */
   void playRound(List<Integer> correct, List<Integer> samples) {
     ClassAnswers answers = new ClassAnswers(samples, samples, correct, null);
-    playRound(
-        () -> metric(new RoundEvaluated(round(), "evaluator", 100, 0.5, 0.5, 1.0, 0.1, answers)));
+    playRound(() -> evaluate(0.5, answers));
   }
 
   private void playRound(Runnable evaluation) {

@@ -165,7 +165,7 @@ class TwelveMonthsTest extends CoalitionStory {
     proxy.cut();
     awaitEnd("tumours-2");
     assertThat(activeParameters("tumours-2")).isLessThanOrEqualTo(activeParameters("tumours-1"));
-    awaitStatus("tumours-2", "after round 1: AUC");
+    awaitStatus("tumours-2", "evaluated   after round 1, at density");
     dataChange();
     twoModelsAndARestart();
     southJoins();

@@ -32,15 +32,16 @@ public record StatusText(PrintWriter out) {
             2, "run", "state", "rounds done", "agents", "density", "score", "defined (UTC)");
     for (RunView run : runs) {
       int expected = run.run().definition().getParticipation().getExpectedAgents();
+      Optional<MetricsSummary> verdict = run.newestVerdict();
       table.row(
           run.run().id(),
           run.standing(),
           (run.lastClosedRound() + 1) + "/" + (run.run().lastRound() + 1),
           run.agents().size() + "/" + expected,
           run.mask().isPresent() && run.run().algorithm().trainsNetwork()
-              ? decimals(run.mask().get().density(), 4)
+              ? decimals(verdict.map(MetricsSummary::density).orElse(run.mask().get().density()), 4)
               : "-",
-          run.newestVerdict().map(StatusText::score).orElse("-"),
+          verdict.map(newest -> score(newest) + age(run, newest)).orElse("-"),
           time(Instant.ofEpochMilli(run.run().since())));
     }
     table.print(out);
@@ -53,6 +54,13 @@ public record StatusText(PrintWriter out) {
     }
     String score = decimals(verdict.score(), 4);
     return verdict.scoreName().equals("accuracy") ? score : verdict.scoreName() + " " + score;
+  }
+
+  /** Names the round of a score, if later rounds are done. */
+  private static String age(RunView run, MetricsSummary verdict) {
+    return verdict.round() < run.lastClosedRound()
+        ? " (" + Figures.round(verdict.round()) + ")"
+        : "";
   }
 
   private static String time(Instant time) {

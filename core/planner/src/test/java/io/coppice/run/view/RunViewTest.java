@@ -589,6 +589,16 @@ class RunViewTest {
   }
 
   @Test
+  void aScoreKeepsTheDensityOfItsTest() {
+    RunView view = cutTo(null, 4, right(92, 92, 0.3), right(92, 92, 0.2));
+
+    assertThat(view.mask().orElseThrow().density()).isLessThan(1);
+    assertThat(StatusLine.of(view))
+        .anyMatch(line -> line.text().startsWith("after round 1, at density 1.0000: accuracy"));
+    assertThat(RunJson.of(view).get("evaluatedDensity").asDouble()).isOne();
+  }
+
+  @Test
   void aSmallModelWinsUnlessALargerOneIsClearlyBetter() {
     RunView close =
         cut(right(92, 92, 0.3), right(92, 92, 0.2), right(90, 90, 0.3), right(89, 89, 0.3));

@@ -85,6 +85,11 @@ public final class MetricsSummary {
     return EvaluationRecords.accuracy(evaluated);
   }
 
+  /** The density of the model that was tested. Pruning may have changed it right after the test. */
+  public double density() {
+    return evaluated.getDensity();
+  }
+
   public RoundEvaluated evaluated() {
     return evaluated;
   }
@@ -386,7 +391,7 @@ public final class MetricsSummary {
 
   /** Adds the figures that are plotted for each round. */
   void addTo(ObjectNode json) {
-    json.put("loss", evaluated.getLoss());
+    json.put("loss", evaluated.getLoss()).put("evaluatedDensity", density());
     if (!isJudged()) {
       return;
     }

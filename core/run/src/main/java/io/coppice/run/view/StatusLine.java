@@ -6,8 +6,10 @@ import static io.coppice.common.Figures.decimals;
 
 import io.coppice.common.Figures;
 import io.coppice.run.validation.ValidationCurve;
+import io.coppice.run.validation.ValidationScore;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A line about a run in a terminal. {@code run status} prints them, and a live display redraws
@@ -45,10 +47,9 @@ public record StatusLine(String label, String text) {
     curve.whyUnscored().ifPresent(why -> lines.add(new StatusLine("validated", why)));
     curve
         .newest()
-        .map(
-            score -> "after round %d: %s (guessing: 1)".formatted(score.round(), curve.text(score)))
+        .map(score -> text(run, score))
         .ifPresent(text -> lines.add(new StatusLine("validated", text)));
-    run.newestVerdict().ifPresent(verdict -> add(verdict, lines));
+    run.newestVerdict().ifPresent(verdict -> add(run, verdict, lines));
     run.newestClosedRound()
         .ifPresent(last -> lines.add(new StatusLine("per round", text(run, last))));
     return lines;
@@ -63,8 +64,23 @@ public record StatusLine(String label, String text) {
             mask.effectiveRound());
   }
 
-  private static void add(MetricsSummary verdict, List<StatusLine> lines) {
-    String when = verdict.round() < 0 ? "before round 0" : "after round " + verdict.round();
+  /** The partners validate a model in the next round, and so under that round's mask. */
+  private static String text(RunView run, ValidationScore score) {
+    Optional<MaskSize> mask = run.round(score.round()).map(RoundProgress::mask);
+    return "%s: %s (guessing: 1)"
+        .formatted(
+            when(run, score.round(), mask.map(MaskSize::density)), run.validation().text(score));
+  }
+
+  /** Which model a score belongs to. It may be older and larger than the newest mask. */
+  private static String when(RunView run, int round, Optional<Double> density) {
+    String when = round < 0 ? "before round 0" : "after round " + round;
+    boolean isPruned = run.mask().filter(mask -> mask.density() < 1).isPresent();
+    return when + density.filter(_ -> isPruned).map(own -> ", at " + run.size(own)).orElse("");
+  }
+
+  private static void add(RunView run, MetricsSummary verdict, List<StatusLine> lines) {
+    String when = when(run, verdict.round(), Optional.of(verdict.density()));
     lines.add(new StatusLine("evaluated", when + ": " + verdict.withBaseline()));
     verdict.recall().ifPresent(recall -> lines.add(new StatusLine("recall", recall)));
   }

@@ -17,8 +17,6 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * For output to files and pipes: prints a line for each evaluated round, and when the run stops,
@@ -157,18 +155,32 @@ public final class PlainDisplay implements RunDisplay {
   private void print(RunView view, RoundProgress round) {
     OptionalDouble left = TimeLeft.seconds(view);
     say(
-        "round %d (%d %%): %s, %s, %s s per round%s",
+        "round %d (%d %%): %s, %s s per round%s",
         round.round(),
         100 * (round.round() + 1) / (view.run().lastRound() + 1),
-        Stream.concat(
-                round.verdict().map(MetricsSummary::toString).stream(),
-                view.validation().after(round.round()).map(view.validation()::figure).stream())
-            .collect(Collectors.joining(", ")),
-        view.size(round.mask().density()),
+        scores(view, round),
         decimals(TimeLeft.recentSecondsPerRound(view), 2),
         left.isPresent() && left.getAsDouble() > 0
             ? ", " + clock(left.getAsDouble()) + " left"
             : "");
+  }
+
+  /** A model is tested before a new mask prunes it, but validated after that. */
+  private static String scores(RunView view, RoundProgress round) {
+    String size = view.size(round.mask().density());
+    String rest =
+        view.validation()
+            .after(round.round())
+            .map(score -> view.validation().figure(score) + ", " + size)
+            .orElse(size);
+    return round
+        .verdict()
+        .map(
+            test -> {
+              String tested = view.size(test.density());
+              return test + ", " + (tested.equals(size) ? "" : tested + ", then ") + rest;
+            })
+        .orElse(rest);
   }
 
   @Override

@@ -58,7 +58,7 @@ class FirstFigures {
 
   private static String figures(JsonNode run) {
     double whole = run.get("unprunableShare").asDouble();
-    double left = 1 - (1 - whole) * (1 - run.get("density").asDouble());
+    double left = 1 - (1 - whole) * (1 - run.get("evaluatedDensity").asDouble());
     return RUN.formatted(
         run.get("run").asText(),
         score(run.get("scoreName").asText(), run.get("score").asDouble()),

@@ -2,7 +2,7 @@
 
 import { html } from './lib/lit/lit-html.js';
 import { axisChoice, chosenAxis, positions } from './axis.js';
-import { bytes, count, percent, scoreText, sentenceCase, tick, ticks } from './text.js';
+import { bytes, count, percent, roundName, scoreText, sentenceCase, tick, ticks } from './text.js';
 import './curves.js';
 
 export const MAX_RUNS = 8;
@@ -69,7 +69,9 @@ function figures(runs) {
   const sum = ({ status, run }, key) => closed(run).reduce((total, round) => total + round[key], status.warmStart?.[key] ?? 0);
   const rows = [
     [scoreName(runs), ({ status }) => scoreText(status.scoreName, status.score, 2)],
-    ['density', ({ status }) => percent(status.density, 2)],
+    ['tested after', ({ status: { evaluatedRound } }) =>
+      evaluatedRound == null ? '–' : roundName(evaluatedRound)],
+    ['density', ({ status }) => percent(status.evaluatedDensity ?? status.density, 2)],
     ['rounds', ({ status }) => `${status.closedRounds} of ${status.rounds}`],
     ['sent by agents', (run) => bytes(sum(run, 'bytesUp'))],
     ['time', (run) => `${sum(run, 'seconds').toFixed(1)} s`],

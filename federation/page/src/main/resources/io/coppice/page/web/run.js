@@ -51,6 +51,9 @@ function momentOf(live, status, run) {
   const waiting = open && !pinned && live.now() - open.openedAt > LONG_ROUND ? open : undefined;
   const masks = [...run.masks.values()].sort((a, b) => a.version - b.version);
   const mask = masks.findLast((one) => one.effectiveRound <= number + 1) ?? masks[0];
+  const upToCursor = closed.filter((n) => n <= number).map((n) => run.rounds.get(n));
+  const evaluated = upToCursor.findLast((one) => one.loss != null);
+  const validated = validation(status, upToCursor);
   return {
     hasBegun: closed.length > 0,
     number,
@@ -63,8 +66,17 @@ function momentOf(live, status, run) {
     masks,
     mask,
     before: masks[masks.indexOf(mask) - 1],
-    evaluated: closed.filter((n) => n <= number).map((n) => run.rounds.get(n)).findLast((one) => one.loss != null),
+    evaluated,
+    validated,
+    scoredDensity: evaluated?.evaluatedDensity ?? validated?.density ?? mask?.density,
   };
+}
+
+/** The newest validation score of these rounds. With noise, a run has only one, at its end. */
+function validation(status, rounds) {
+  if (!status.validatesEachRound) return status.validation;
+  const found = rounds.findLast((one) => one.validationError != null);
+  return found && { ...found, text: `validation error ${decimals(found.validationError, 3)}` };
 }
 
 /** Other runs only add up statistics. */
@@ -148,32 +160,40 @@ function stateText(live, status) {
   return status.finishedEarly ? 'finished early' : status.state;
 }
 
-/** With noise, a run has only one score, at its end. */
-const validationText = (status, round) =>
-  status.validatesEachRound && round?.validationError != null ? `validation error ${decimals(round.validationError, 3)}` : status.validation.text;
-
-function headline(status, { evaluated, hasBegun, mask, pinned, round }) {
+function headline(status, { evaluated, validated, scoredDensity, hasBegun }) {
   if (status.state === 'defined') return 'Waiting for an aggregator';
   if (status.state === 'waiting') {
     if (status.doing.endsWith('keepers')) return 'Waiting for keepers';
     return html`Waiting for agents: <em>${status.agents}</em> of ${status.expectedAgents} have joined`;
   }
   if (!trains(status)) return 'Statistics';
-  if (!evaluated && status.validation) return sentenceCase(validationText(status, round));
+  if (!evaluated && validated) return sentenceCase(validated.text);
   if (!evaluated) return hasBegun ? 'No model has been tested yet.' : 'The first round is being trained.';
   const score = evaluated.score == null ? `Loss ${decimals(evaluated.loss, 3)}` : judged(status.scoreName, evaluated.score);
   if (!prunes(status)) return score;
-  return mask.density === 1
+  return scoredDensity === 1
     ? html`${score} with <em>all</em> weights`
-    : html`${score} with <em>${roughly(weightsLeft(status, mask.density))}</em> of the weights`;
+    : html`${score} with <em>${roughly(weightsLeft(status, scoredDensity))}</em> of the weights`;
 }
 
-function sentence(live, status, { hasBegun, number, pinned }) {
+/** Rounds are tested late or not at all, and a new mask prunes the model after its test. */
+function scoreOrigin(status, { number, mask, evaluated, validated, scoredDensity }) {
+  const round = (evaluated ?? validated)?.round ?? number;
+  const share = (density) => roughly(weightsLeft(status, density));
+  if (mask && share(scoredDensity) !== share(mask.density)) {
+    return `This score is from ${roundName(round)}, with ${share(scoredDensity)} of the weights. ` +
+      `After ${roundName(number)}, the model has ${share(mask.density)}.`;
+  }
+  return `${round === number ? 'These results are' : 'This score is'} from ${roundName(round)}.`;
+}
+
+function sentence(live, status, moment) {
+  const { hasBegun, number, pinned } = moment;
   if (!trains(status)) return 'This run adds up statistics of the partners’ data, and trains no model.';
   if (!hasBegun && status.agents < status.expectedAgents) {
     return `Then ${count(status.expectedAgents, 'agent')} will train the ${status.network} network for ${count(status.rounds, 'round')}.`;
   }
-  const after = !hasBegun || number < 0 ? '' : ` These results are from round ${number}.`;
+  const after = !hasBegun || number < 0 ? '' : ` ${scoreOrigin(status, moment)}`;
   const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
   const policy = policies[status.policy] ?? `The policy ${status.policy} decides which weights are pruned`;
   const isMoving = live.connected && !standsStill(status, live.now());
@@ -182,14 +202,19 @@ function sentence(live, status, { hasBegun, number, pinned }) {
   return `${count(status.agents, 'agent')} ${train} the ${status.network} network. ${policy}.${after}${left}`;
 }
 
-function numbers(status, { round, evaluated, mask }) {
+function numbers(status, { number, round, evaluated, validated, scoredDensity }) {
   const one = (name, value) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`;
   return html`
     <dl class="numbers">
       ${answers(status, evaluated).map(([name, value]) => one(name, value))} ${one('test loss', decimals(evaluated?.loss, 3))}
-      ${status.validation ? one('validation error; guessing has 1', validationText(status, round).replace('validation error ', '')) : nothing}
-      ${prunes(status) ? one('density', percent(mask?.density, 2)) : nothing}
-      ${one('uploaded in this round', round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
+      ${validated
+        ? one(
+            `validation error after ${roundName(validated.round)}; guessing has 1`,
+            validated.text.replace('validation error ', ''),
+          )
+        : nothing}
+      ${prunes(status) ? one('density', percent(scoredDensity, 2)) : nothing}
+      ${one(`uploaded in ${roundName(number)}`, round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
     </dl>
   `;
@@ -391,7 +416,8 @@ function table(status, rounds) {
                     <tr>
                       <th>${round.round}</th><td>${scoreText(status.scoreName, round.score, 2)}</td><td>${decimals(round.loss, 4)}</td>
                       ${status.validatesEachRound ? html`<td>${decimals(round.validationError, 3)}</td>` : nothing}
-                      <td>${percent(round.density, 2)}</td><td>${round.contributors}</td><td>${bytes(round.bytesUp)}</td>
+                      <td>${percent(round.evaluatedDensity ?? round.density, 2)}</td>
+                      <td>${round.contributors}</td><td>${bytes(round.bytesUp)}</td>
                       <td>${bytes(round.bytesDown)}</td><td>${decimals(round.seconds, 2)}</td>
                     </tr>
                   `,

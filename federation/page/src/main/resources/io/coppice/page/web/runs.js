@@ -6,7 +6,7 @@ import { MAX_RUNS } from './compare.js';
 import { choose, route } from './route.js';
 import { isStarting, standsStill, waitingText } from './run.js';
 import { seriesView } from './series.js';
-import { ago, clock, count, roughly, scoreText } from './text.js';
+import { ago, clock, count, roughly, roundName, scoreText } from './text.js';
 
 const RINGS = 5;
 
@@ -62,6 +62,8 @@ function needs(run, now) {
 function row(run, now, chosen) {
   const isChosen = chosen.includes(run.run);
   const others = chosen.filter((id) => id !== run.run);
+  const density = run.evaluatedDensity ?? run.density;
+  const isOlder = run.evaluatedRound < run.closedRounds - 1;
   return html`
     <li>
       <input
@@ -72,13 +74,15 @@ function row(run, now, chosen) {
         @change=${() => choose({ runs: (isChosen ? others : [...others, run.run]).join(',') || null })}
       />
       <a href=${`#/run/${run.run}`}>
-        ${slice(run.density ?? 1)}
+        ${slice(density ?? 1)}
         <strong>${run.run}</strong>
         <span class=${`state ${run.warning ? 'stopped' : run.state}`}>${run.warning && run.finishedAt ? 'warning' : run.state}</span>
-        <span>${run.closedRounds} of ${count(run.rounds, 'round')}</span>
+        <span>${run.closedRounds} of ${count(run.rounds, 'round')}
+          ${isOlder ? html`<br /><small>score of ${roundName(run.evaluatedRound)}</small>` : nothing}
+        </span>
         <span class="figure">${run.score == null ? nothing : html`${scoreText(run.scoreName, run.score)} <small>${run.scoreName}</small>`}</span>
         ${curve(run.curve)}
-        <span>${run.density == null ? nothing : `${roughly(run.density)} density`}</span>
+        <span>${density == null ? nothing : `${roughly(density)} density`}</span>
         <span>${count(run.agents, 'agent')}</span>
         <time>${ago(now - Date.parse(run.definedAt))}</time>
       </a>
