@@ -358,6 +358,8 @@ class PageTest {
       Locator troubles = page.locator(".trouble");
       assertThat(troubles)
           .containsText(Pattern.compile("Round 1 has waited \\d:\\d\\d for agent-2, agent-3"));
+      assertThat(troubles).containsText(Pattern.compile("No answer since [0-9:]{8}\\. The round "));
+      assertThat(page.locator(".people")).containsText("2 without an answer");
       run.write(
           () -> {
             run.reject("agent-2", RejectReason.NON_FINITE, detail);

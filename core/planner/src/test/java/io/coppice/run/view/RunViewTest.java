@@ -42,6 +42,7 @@ import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Privacy;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RoundEvaluated;
+import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunStopped;
 import io.coppice.schemas.Signatures;
@@ -62,8 +63,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 import org.junit.jupiter.api.Test;
 
@@ -130,8 +133,51 @@ class RunViewTest {
       ledger(view, state, state.opening(Instant.now().minusSeconds(seconds)).orElseThrow());
       take(view, Topic.SUBMISSIONS, serdes.submissions, Submissions.of("run", 0, "a"));
 
-      assertThat(RunStatus.of(view).next()).isEqualTo(seconds == 0 ? "" : "It waits for b.");
+      assertThat(RunStatus.of(view).next())
+          .matches(
+              seconds == 0
+                  ? ""
+                  : "It waits for b\\. No answer since [-0-9: ]{19} UTC\\. The round .*");
     }
+  }
+
+  @Test
+  void saysWhenARoundContinuesWithoutSilentAgents() {
+    String continues = "The round continues without their updates once it has waited 1:00";
+    assertThat(outlook(0, 0, "a", "b")).isEqualTo("The round needs 3 updates, and has 2.");
+    assertThat(outlook(0, 0, "a", "b", "c")).isEqualTo(continues + ".");
+    assertThat(outlook(4, 0, "a", "b", "c")).contains("cannot continue", "every partner");
+    assertThat(outlook(3, 0, "a", "b", "c")).as("round 0 needs all").contains("every partner");
+    assertThat(outlook(3, 1, "a", "b"))
+        .isEqualTo("The round needs updates from 3 partners, and has 2.");
+    assertThat(outlook(3, 1, "a", "b", "c"))
+        .isEqualTo(
+            continues + ", or later if they usually take longer. It still needs their keepers.");
+  }
+
+  /**
+   * The outlook of a round of four agents, after some have answered.
+   *
+   * @param partners the quorum of a private run; 0 for an open run
+   */
+  private String outlook(int partners, int round, String... answered) {
+    TreeMap<String, ByteBuffer> agents = new TreeMap<>();
+    List.of("a", "b", "c", "d").forEach(agent -> agents.put(agent, Definitions.anyKey()));
+    TrainingRun.Builder definition = Definitions.run("run");
+    if (partners > 0) {
+      new Partners("east", "north", "south", "west").makePrivate(definition, agents);
+      definition.getPrivacy().setQuorum(partners);
+    }
+    definition.getParticipation().setQuorum(3);
+    RunView view = new RunView(serdes, TrainingPlan.of(definition.build(), 42), null, List::of);
+    RoundOpened opened = new RoundOpened();
+    opened.setRound(round);
+    opened.setParticipants(List.copyOf(agents.keySet()));
+    opened.setAbsentKeepers(List.of());
+    opened.setDeadlineAt(Instant.ofEpochSecond(60));
+    var submissions =
+        Stream.of(answered).map(agent -> Submissions.of("run", round, agent)).toList();
+    return Silence.of(view, OpenRound.of(opened, submissions, Set.of())).outlook();
   }
 
   @Test

@@ -187,15 +187,16 @@ public record RunStatus(
     return switch (run.standing()) {
       case WAITING -> (start(run) + " " + silence(run)).strip();
       case RUNNING -> {
+        Optional<OpenRound> late = open.filter(round -> !round.missing().isEmpty());
         if (isHeldUp(run)) {
-          yield open.map(OpenRound::missing)
-              .filter(late -> !late.isEmpty())
-              .map(late -> wayOn(run, late))
+          yield late.map(
+                  round -> wayOn(run, round.missing()) + " " + Silence.of(run, round).sinceText())
               .orElse("The round is overdue; 'coppice run status' says for whom it waits.");
         }
-        if (isSlow(run) && open.filter(round -> !round.missing().isEmpty()).isPresent()) {
-          yield "It waits for %s."
-              .formatted(Figures.list(owners(run, open.get().missing()), MAX_NAMED));
+        if (isSlow(run) && late.isPresent()) {
+          Silence silence = Silence.of(run, late.get());
+          String names = Figures.list(owners(run, late.get().missing()), MAX_NAMED);
+          yield "It waits for %s. %s %s".formatted(names, silence.sinceText(), silence.outlook());
         }
         var left = TimeLeft.seconds(run);
         yield left.isPresent() ? "About " + Figures.clock(left.getAsDouble()) + " left." : "";

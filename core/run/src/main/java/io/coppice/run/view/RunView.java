@@ -740,6 +740,16 @@ public final class RunView implements AutoCloseable {
                     .plus(Duration.between(round.getOpenedAt(), round.getDeadlineAt())));
   }
 
+  /** When the open round first asked its agents, or its keepers while it is being unblinded. */
+  Instant askedAt() {
+    return records
+        .state()
+        .named()
+        .filter(_ -> isUnblinding())
+        .map(ContributorsNamed::getNamedAt)
+        .orElse(Instant.ofEpochMilli(submissionsSince()));
+  }
+
   /**
    * The time from which to search for the open round's submissions; see {@link
    * RunState#submissionsSince}.

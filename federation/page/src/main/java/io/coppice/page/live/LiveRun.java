@@ -15,6 +15,7 @@ import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
+import io.coppice.run.view.Silence;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.Contributor;
 import io.coppice.schemas.MaskDecisionFigures;
@@ -300,11 +301,14 @@ final class LiveRun {
   private ObjectNode status(OpenRound answers) {
     RoundOpened open = answers.round();
     Set<String> missing = answers.missing();
+    Silence silence = Silence.of(view, answers);
     ObjectNode json =
         JSON.createObjectNode()
             .put("round", open.getRound())
             .put("openedAt", open.getOpenedAt().toEpochMilli())
             .put("deadlineAt", open.getDeadlineAt().toEpochMilli())
+            .put("askedAt", silence.since().toEpochMilli())
+            .put("outlook", silence.outlook())
             .put("asked", open.getParticipants().size())
             .put("quorum", run().definition().getParticipation().getQuorum())
             .put("reported", answers.reported().size())

@@ -54,8 +54,12 @@ public final class LiveDisplay implements RunDisplay {
   static List<AttributedString> lines(RunView view, int width, double seconds) {
     List<AttributedString> lines = new ArrayList<>();
     lines.add(line(clock(seconds), progress(view), width));
-    if (isWaiting(view)) { // after the bar, a narrow terminal would cut the names off
-      lines.add(line("slow round", RunStatus.of(view).next(), width));
+    if (isWaiting(view)) { // a line per sentence, because a narrow terminal cuts long lines off
+      String label = "slow round";
+      for (String sentence : RunStatus.of(view).next().split("(?<=\\.) ", -1)) {
+        lines.add(line(label, sentence, width));
+        label = "";
+      }
     }
     StatusLine.of(view).forEach(line -> lines.add(line(line.label(), line.text(), width)));
     if (Assessment.stalled(view).isPresent()) {

@@ -264,16 +264,16 @@ function troubles(live, status, { waiting }) {
   `;
 }
 
-/** The agents that an open round waits for. */
-export function waitingText({ round, openedAt, missing, missingAgents, unblinding }, now) {
+/** For whom an open round waits, since when, and whether it will continue without them. */
+export function waitingText({ round, askedAt, missing, missingAgents, unblinding, outlook }, now) {
+  const name = sentenceCase(roundName(round));
+  if (missing.length === 0) return `${name} has all its answers.`;
   const others = missingAgents - missing.length;
-  if (unblinding) {
-    const keepers = missing.length ? `: ${missing.join(', ')}${others > 0 ? ` and ${others} more` : ''}` : '';
-    return `${sentenceCase(roundName(round))} has its updates, and waits for keepers to unblind the sum${keepers}.`;
-  }
+  const names = `${missing.join(', ')}${others > 0 ? ` and ${count(others, 'other')}` : ''}`;
+  const whom = unblinding ? `keepers to unblind its sum: ${names}` : names;
   return (
-    `${sentenceCase(roundName(round))} has waited ${clock((now - openedAt) / 1000)} for ` +
-    `${missing.join(', ')}${others > 0 ? ` and ${count(others, 'other')}` : ''}.`
+    `${name} has waited ${clock((now - askedAt) / 1000)} for ${whom}. ` +
+    `No answer since ${time(askedAt)}. ${outlook}`
   );
 }
 
@@ -468,7 +468,7 @@ function layers(run, moment) {
 
 // Agents
 
-const FATES = { c: 'contributed', r: 'submitted', a: 'training', x: 'rejected', s: 'missed the deadline', '-': 'absent or not selected' };
+const FATES = { c: 'contributed', r: 'submitted', a: 'without an answer', x: 'rejected', s: 'missed the deadline', '-': 'absent or not selected' };
 
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 

@@ -246,6 +246,8 @@ class LiveRunsTest {
         .map(JsonNode::asText)
         .containsExactly("east", "west");
     assertThat(all.at("/runs/0/open/unblinding").asBoolean()).isTrue();
+    assertThat(all.at("/runs/0/open/askedAt").asLong()).isEqualTo(late.toEpochMilli());
+    assertThat(all.at("/runs/0/open/outlook").asText()).contains("needs every keeper");
     assertThat(all.at("/runs/0/missing/agent-3").asText())
         .isEqualTo("has been silent since round 0");
     assertThat(all.at("/details/run/rounds/0/fates").asText()).isEqualTo("rrrs");
