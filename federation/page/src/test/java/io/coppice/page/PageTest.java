@@ -485,6 +485,8 @@ class PageTest {
               .orElseThrow();
       Page page = context.newPage();
       page.navigate(address("run/forged/proof"));
+      assertThat(page.locator("pre"))
+          .hasText("coppice audit verify forged --command-config NAME/relay.properties");
       page.getByText("Verify now").click();
       assertThat(page.locator("h1")).hasText("The run is not verified.");
       assertThat(page.locator("main")).containsText(violation.place());

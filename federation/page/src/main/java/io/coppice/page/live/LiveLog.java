@@ -62,9 +62,6 @@ public final class LiveLog implements AutoCloseable {
    */
   public ObjectNode changes(Set<String> wanted, String since) {
     ObjectNode json = runs.changes(wanted, since);
-    json.putObject("cluster")
-        .put("bootstrap", log.cluster().bootstrapServers())
-        .put("registry", log.cluster().registryUrl());
     follower.fault().ifPresent(fault -> json.put("fault", fault));
     return json;
   }

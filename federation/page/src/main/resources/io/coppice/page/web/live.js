@@ -69,7 +69,6 @@ export class Live {
     this.version = news.version;
     this.read = news.read;
     this.fault = news.fault;
-    this.cluster = news.cluster;
     this.clock = news.now - Date.now();
     news.runs.forEach((status) => this.statuses.set(status.run, status));
     Object.entries(news.details).forEach(([id, changes]) => merge(this.details.get(id), changes));

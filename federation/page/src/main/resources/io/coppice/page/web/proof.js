@@ -42,11 +42,24 @@ export function proofView(live, redraw) {
       </p>
       <section>
         <h2>Do not take this page’s word for it</h2>
-        <p class="lead">Run the same check on a machine that you trust:</p>
-        <pre>coppice audit verify ${id} --bootstrap ${live.cluster.bootstrap} --registry ${live.cluster.registry}</pre>
+        <p class="lead">
+          Each partner runs the same check on its own machine. NAME is the directory that
+          <code>coppice join</code> has made there.
+        </p>
+        <pre>coppice audit verify ${id} --command-config NAME/relay.properties</pre>
+        <p class="lead">
+          The command prints the seal, a hash of the whole run. Partners compare their seals with
+          each other, for example by phone, to be sure that all have seen the same run.
+        </p>
+        <p class="lead">
+          A demo has no partners: stop it and this page, and use <code>--dir DIR</code> instead of
+          <code>--command-config</code>. On your own Kafka, use <code>--bootstrap</code> and
+          <code>--registry</code>.
+        </p>
         ${status.seal
-          ? html`<p class="lead">The seal ${status.finishedAt ? 'of the run' : `after ${roundName(status.closedRounds - 1)}`} is
-              <code>${status.seal}</code>. It is a hash of the whole run, so all participants must see the same one.</p>`
+          ? html`<p class="lead">On this page, the seal
+              ${status.finishedAt ? 'of the run' : `after ${roundName(status.closedRounds - 1)}`} is
+              <code>${status.seal}</code>.</p>`
           : nothing}
       </section>
       ${explanation(status, round, proof.explained)}
@@ -74,8 +87,7 @@ function evidence({ result, rounds, running }) {
   }
   return html`${count(result.rounds, 'round')}, ${count(result.updates, 'update')}, ${count(result.masks, 'mask')}:
     recomputed from ${bytes(result.updateBytes)} of updates, bit for bit.
-    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>. Compare it with the other participants.` : nothing}
-    ${result.junk.length ? `Ignored ${count(result.junk.length, 'junk record')} after the run’s end. The command below names the positions.` : nothing}`;
+    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>.` : nothing}`;
 }
 
 async function start(its, redraw) {
