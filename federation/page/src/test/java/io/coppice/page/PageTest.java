@@ -24,6 +24,7 @@ import io.coppice.run.view.Absence;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.DataDefinition;
 import io.coppice.schemas.RejectReason;
 import io.coppice.schemas.Signatures;
@@ -214,7 +215,8 @@ class PageTest {
         assertThat(rows.get(round.round()))
             .startsWith(round.round() + "\t")
             .contains(
-                String.format(Locale.ROOT, "%.2f\u00a0%%", 100 * round.verdict().orElseThrow().density()),
+                String.format(
+                    Locale.ROOT, "%.2f\u00a0%%", 100 * round.verdict().orElseThrow().density()),
                 String.format(Locale.ROOT, "%.2f", round.seconds()));
         round
             .verdict()
@@ -252,7 +254,10 @@ class PageTest {
       StringWriter printed = new StringWriter();
       new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))
           .show(RunView.of(log, run.run()));
-      assertThat(printed.toString().lines()).last().asString().contains("density 1.0000, then density 0.");
+      assertThat(printed.toString().lines())
+          .last()
+          .asString()
+          .contains("density 1.0000, then density 0.");
     }
   }
 
@@ -275,6 +280,28 @@ class PageTest {
 
       assertThat(page.locator("coppice-curves canvas")).hasCount(2);
       assertThat(page.locator("main")).not().containsText("No round has been scored");
+    }
+  }
+
+  @Test
+  void leavesOutBarsAndVersionsThatSayNothing() throws Exception {
+    try (WrittenRun run = newRun("plain", 20);
+        BrowserContext context = context(ColorScheme.LIGHT)) {
+      run.write(
+          () -> {
+            AGENTS.forEach(agent -> run.metric(new AgentPresent(agent, "1.0")));
+            run.open();
+            run.close(AGENTS); // without training times, as in a private run
+          });
+      Page page = context.newPage();
+      page.navigate(address("run/plain"));
+      assertThat(page.locator(".keys span")).hasText(new String[] {"train and send", "aggregate"});
+      assertThat(page.locator(".lead")).containsText("4 agents train the network “");
+      assertThat(page.locator("main")).not().containsText("Versions of Coppice");
+
+      run.write(() -> run.metric(new AgentPresent("agent-0", "1.1")));
+
+      assertThat(page.locator("main")).containsText("Versions of Coppice");
     }
   }
 

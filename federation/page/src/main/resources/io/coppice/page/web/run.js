@@ -191,7 +191,7 @@ function sentence(live, status, moment) {
   const { hasBegun, number, pinned } = moment;
   if (!trains(status)) return 'This run adds up statistics of the partners’ data, and trains no model.';
   if (!hasBegun && status.agents < status.expectedAgents) {
-    return `Then ${count(status.expectedAgents, 'agent')} will train the ${status.network} network for ${count(status.rounds, 'round')}.`;
+    return `Then ${count(status.expectedAgents, 'agent')} will train the network “${status.network}” for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : ` ${scoreOrigin(status, moment)}`;
   const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
@@ -199,7 +199,7 @@ function sentence(live, status, moment) {
   const isMoving = live.connected && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
   const train = status.state === 'finished' ? 'trained' : status.agents === 1 ? 'trains' : 'train';
-  return `${count(status.agents, 'agent')} ${train} the ${status.network} network. ${policy}.${after}${left}`;
+  return `${count(status.agents, 'agent')} ${train} the network “${status.network}”. ${policy}.${after}${left}`;
 }
 
 function numbers(status, { number, round, evaluated, validated, scoredDensity }) {
@@ -491,7 +491,7 @@ function people(run, { attendance }) {
 
 function versions(status) {
   const all = Object.entries(status.versions);
-  if (all.every(([version]) => version === 'unknown')) return nothing;
+  if (all.length < 2) return nothing;
   return html`
     <section>
       <h2>Versions of Coppice</h2>
@@ -502,7 +502,21 @@ function versions(status) {
 
 // Rounds
 
-const PHASES = ['train', 'wait and send', 'aggregate', 'decide on the mask'];
+const PHASES = ['train', 'wait', 'aggregate', 'decide'];
+
+/** Names only the bars that the run has. In a private run, agents report no training time. */
+function phaseKeys(rounds) {
+  const isTimed = rounds.some((round) => round.trainSeconds > 0);
+  const names = {
+    train: isTimed && 'train',
+    wait: isTimed ? 'wait and send' : 'train and send',
+    aggregate: 'aggregate',
+    decide: rounds.some((round) => round.decidedAt > 0) && 'decide on the mask',
+  };
+  return PHASES.filter((phase) => names[phase]).map(
+    (phase) => html`<span><i class=${`key ${phase}`}></i> ${names[phase]}</span>`,
+  );
+}
 
 /** When the phases of a round ended, in seconds after its opening. */
 function phases(round) {
@@ -519,7 +533,7 @@ function timeline(moment) {
     <section>
       <header>
         <h2>Where the time goes</h2>
-        <p class="keys">${PHASES.map((phase) => html`<span><i class=${`key ${phase.split(' ')[0]}`}></i> ${phase}</span>`)}</p>
+        <p class="keys">${phaseKeys(moment.closed)}</p>
       </header>
       <ol class="timeline">
         ${rounds.toReversed().map((round) => {
@@ -531,7 +545,7 @@ function timeline(moment) {
                 ${PHASES.map((phase, p) => {
                   const from = p === 0 ? 0 : ends[p - 1];
                   const part = (seconds) => `${(100 * seconds) / longest}%`;
-                  return svg`<rect class=${phase.split(' ')[0]} x=${part(from)} width=${part(ends[p] - from)} height="100%"></rect>`;
+                  return svg`<rect class=${phase} x=${part(from)} width=${part(ends[p] - from)} height="100%"></rect>`;
                 })}
               </svg>
               <span>${decimals(ends[3], 2)} s</span>
