@@ -189,6 +189,9 @@ class PersonalisationTest {
     assertThat(found.keeps()).isEqualTo("blended");
     assertThat(found.kept()).isLessThan(0.6);
     assertThat(found.report()).anyMatch(line -> line.startsWith("These scores are too high"));
+    assertThat(found.report().get(1))
+        .startsWith("Against alone: unknown without test data.")
+        .endsWith("test.csv beside train.csv.");
   }
 
   /** Each machine has a random label, so only its other rows give that label away. */
