@@ -251,6 +251,8 @@ class PageTest {
                   .formatted(tested, run.round(), Math.round(100 * run.mask().density())));
       assertThat(page.locator("h1")).hasText("70.9 % accuracy with all weights");
       assertThat(page.locator(".numbers")).containsText("density100.00 %");
+      page.navigate(address(""));
+      assertThat(page.locator("a[href='#/run/pruned'] .figure")).containsText("round " + tested);
       StringWriter printed = new StringWriter();
       new PlainDisplay(new PrintWriter(printed), Duration.ofDays(1))
           .show(RunView.of(log, run.run()));

@@ -189,9 +189,11 @@ function scoreOrigin(status, { number, mask, evaluated, validated, scoredDensity
 
 function sentence(live, status, moment) {
   const { hasBegun, number, pinned } = moment;
+  const network = `the network “${status.network}”`;
   if (!trains(status)) return 'This run adds up statistics of the partners’ data, and trains no model.';
   if (!hasBegun && status.agents < status.expectedAgents) {
-    return `Then ${count(status.expectedAgents, 'agent')} will train the network “${status.network}” for ${count(status.rounds, 'round')}.`;
+    const agents = count(status.expectedAgents, 'agent');
+    return `Then ${agents} will train ${network} for ${count(status.rounds, 'round')}.`;
   }
   const after = !hasBegun || number < 0 ? '' : ` ${scoreOrigin(status, moment)}`;
   const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
@@ -199,10 +201,11 @@ function sentence(live, status, moment) {
   const isMoving = live.connected && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
   const train = status.state === 'finished' ? 'trained' : status.agents === 1 ? 'trains' : 'train';
-  return `${count(status.agents, 'agent')} ${train} the network “${status.network}”. ${policy}.${after}${left}`;
+  return `${count(status.agents, 'agent')} ${train} ${network}. ${policy}.${after}${left}`;
 }
 
 function numbers(status, { number, round, evaluated, validated, scoredDensity }) {
+  const uploaded = round?.bytesUp === undefined ? '–' : bytes(round.bytesUp);
   const one = (name, value) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`;
   return html`
     <dl class="numbers">
@@ -214,7 +217,7 @@ function numbers(status, { number, round, evaluated, validated, scoredDensity })
           )
         : nothing}
       ${prunes(status) ? one('density', percent(scoredDensity, 2)) : nothing}
-      ${one(`uploaded in ${roundName(number)}`, round?.bytesUp === undefined ? '–' : bytes(round.bytesUp))}
+      ${one(`uploaded in ${roundName(number)}`, uploaded)}
       ${one('round time', round?.seconds === undefined ? '–' : `${decimals(round.seconds, 2)}\u00a0s`)}
     </dl>
   `;
@@ -468,7 +471,14 @@ function layers(run, moment) {
 
 // Agents
 
-const FATES = { c: 'contributed', r: 'submitted', a: 'without an answer', x: 'rejected', s: 'missed the deadline', '-': 'absent or not selected' };
+const FATES = {
+  c: 'contributed',
+  r: 'submitted',
+  a: 'without an answer',
+  x: 'rejected',
+  s: 'missed the deadline',
+  '-': 'absent or not selected',
+};
 
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 
@@ -545,7 +555,8 @@ function timeline(moment) {
                 ${PHASES.map((phase, p) => {
                   const from = p === 0 ? 0 : ends[p - 1];
                   const part = (seconds) => `${(100 * seconds) / longest}%`;
-                  return svg`<rect class=${phase} x=${part(from)} width=${part(ends[p] - from)} height="100%"></rect>`;
+                  return svg`<rect class=${phase} x=${part(from)}
+                    width=${part(ends[p] - from)} height="100%"></rect>`;
                 })}
               </svg>
               <span>${decimals(ends[3], 2)} s</span>

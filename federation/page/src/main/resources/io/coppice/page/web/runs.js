@@ -64,6 +64,7 @@ function row(run, now, chosen) {
   const others = chosen.filter((id) => id !== run.run);
   const density = run.evaluatedDensity ?? run.density;
   const isOlder = run.evaluatedRound < run.closedRounds - 1;
+  const scored = isOlder ? html`<br /><small>${roundName(run.evaluatedRound)}</small>` : nothing;
   return html`
     <li>
       <input
@@ -77,10 +78,10 @@ function row(run, now, chosen) {
         ${slice(density ?? 1)}
         <strong>${run.run}</strong>
         <span class=${`state ${run.warning ? 'stopped' : run.state}`}>${run.warning && run.finishedAt ? 'warning' : run.state}</span>
-        <span>${run.closedRounds} of ${count(run.rounds, 'round')}
-          ${isOlder ? html`<br /><small>score of ${roundName(run.evaluatedRound)}</small>` : nothing}
+        <span>${run.closedRounds} of ${count(run.rounds, 'round')}</span>
+        <span class="figure">${run.score == null ? nothing : html`${scoreText(run.scoreName, run.score)} <small>${run.scoreName}</small>`}
+          ${scored}
         </span>
-        <span class="figure">${run.score == null ? nothing : html`${scoreText(run.scoreName, run.score)} <small>${run.scoreName}</small>`}</span>
         ${curve(run.curve)}
         <span>${density == null ? nothing : `${roughly(density)} density`}</span>
         <span>${count(run.agents, 'agent')}</span>
