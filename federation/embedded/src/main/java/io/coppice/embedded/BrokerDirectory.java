@@ -29,6 +29,7 @@ import org.slf4j.LoggerFactory;
 record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
 
   private static final String LOCK_FILE = "embedded-broker.lock";
+  private static final String PROTECTED_FILE = "protected";
   private static final String FORMATTED_FILE = "meta.properties";
 
   /** On a full disk, Kafka fails late and without saying why. So there must be room for a round. */
@@ -68,6 +69,27 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
                       "The directory %s is in use by another broker: stop it, or choose another"
                           + " directory.",
                       path));
+    } catch (IOException e) {
+      throw unusable(path, e);
+    }
+  }
+
+  /**
+   * Remembers that a protected broker has used the directory, and keeps open brokers out of it.
+   *
+   * @throws EmbeddedClusterException if an open broker would expose such a log
+   */
+  void keepProtection(boolean isProtected) {
+    Path mark = path.resolve(PROTECTED_FILE);
+    if (!isProtected && Files.exists(mark)) {
+      throw new EmbeddedClusterException(
+          "%s holds the log of a host, which this command would open to other accounts: start 'coppice host' for it, or choose another directory.",
+          path);
+    }
+    try {
+      if (isProtected && Files.notExists(mark)) {
+        WholeFile.flush(Files.createFile(mark));
+      }
     } catch (IOException e) {
       throw unusable(path, e);
     }

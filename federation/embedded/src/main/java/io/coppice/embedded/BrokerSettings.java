@@ -8,6 +8,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Properties;
+import org.apache.kafka.metadata.authorizer.StandardAuthorizer;
 
 /**
  * The settings of a single broker that is its own controller. Nothing is replicated or deleted,
@@ -16,7 +17,7 @@ import java.util.Properties;
 final class BrokerSettings {
 
   static final int NODE_ID = 1;
-  static final String BROKER_LISTENER = "PLAINTEXT";
+  static final String BROKER_LISTENER = "LOOPBACK";
   static final String CONTROLLER_LISTENER = "CONTROLLER";
 
   private BrokerSettings() {}
@@ -39,11 +40,29 @@ final class BrokerSettings {
    * not reach its own public name.
    */
   static void open(Properties settings, InetSocketAddress name) {
+    addListener(settings, "NETWORK", "", name, "PLAINTEXT");
+  }
+
+  /**
+   * @param host the address to listen on; empty for all
+   */
+  static void addListener(
+      Properties settings, String listener, String host, InetSocketAddress name, String protocol) {
     Map.of(
-            "listeners", "://:" + name.getPort(),
+            "listeners", "://" + host + ":" + name.getPort(),
             "advertised.listeners", "://" + name.getHostString() + ":" + name.getPort(),
-            "listener.security.protocol.map", ":PLAINTEXT")
-        .forEach((key, value) -> settings.put(key, settings.get(key) + ",NETWORK" + value));
+            "listener.security.protocol.map", ":" + protocol)
+        .forEach((key, value) -> settings.put(key, settings.get(key) + "," + listener + value));
+  }
+
+  /** Demands the owner's key on both listeners. Only it has rights, until ACLs grant more. */
+  static void protect(Properties settings, ClusterSecrets secrets) {
+    settings.put(
+        "listener.security.protocol.map", BROKER_LISTENER + ":SSL," + CONTROLLER_LISTENER + ":SSL");
+    settings.putAll(ClusterSecrets.tls(secrets.key()));
+    settings.put("ssl.client.auth", "required");
+    settings.put("authorizer.class.name", StandardAuthorizer.class.getName());
+    settings.put("super.users", ClusterSecrets.PRINCIPAL);
   }
 
   /** Settings that start the node as a controller only. It fences the broker at once. */

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A Kafka broker inside this process: one node that is broker and KRaft controller, on 127.0.0.1,
- * without security. It can always restart on its directory, even after a kill and on another port.
+ * A Kafka broker inside this process: one node that is broker and KRaft controller, on 127.0.0.1.
+ * It can always restart on its directory, even after a kill and on another port.
  *
  * <p>Clients of any language can connect to {@link #bootstrap()}.
  */
@@ -39,6 +39,7 @@ public final class EmbeddedBroker implements AutoCloseable {
   private static final Duration SHUTDOWN_LIMIT = Duration.ofSeconds(30);
 
   private final BrokerDirectory directory;
+  private final Optional<ClusterSecrets> secrets;
   private final Consumer<Properties> more;
   private final IntConsumer exitListener = this::fatalFault;
   private final AtomicBoolean faulted = new AtomicBoolean();
@@ -47,19 +48,22 @@ public final class EmbeddedBroker implements AutoCloseable {
   private KafkaRaftServer server;
   private LoopbackPorts.Pair ports;
 
-  private EmbeddedBroker(BrokerDirectory directory, Consumer<Properties> more) {
+  private EmbeddedBroker(
+      BrokerDirectory directory, Optional<ClusterSecrets> secrets, Consumer<Properties> more) {
     this.directory = directory;
+    this.secrets = secrets;
     this.more = more;
   }
 
   /**
-   * Starts a broker and waits until it serves clients. If it fails later, such as after losing its
-   * disk, the log says so and the process continues.
+   * Starts a broker that every account can reach, and waits until it serves clients. If it fails
+   * later, such as after losing its disk, the log says so and the process continues.
    *
    * @param directory its data; created and formatted if it is new
    * @param port port of 127.0.0.1 for clients, or 0 for a free one
    * @throws EmbeddedClusterException if the port is taken, or the directory cannot be written, is
-   *     in use, or was written by another version of Kafka; nothing is left running
+   *     in use, belongs to a protected broker, or was written by another version of Kafka; nothing
+   *     is left running
    */
   public static EmbeddedBroker start(Path directory, int port) {
     return start(directory, port, _ -> {});
@@ -82,10 +86,19 @@ public final class EmbeddedBroker implements AutoCloseable {
    * @param more changes the usual settings
    */
   static EmbeddedBroker start(Path directory, int port, Consumer<Properties> more) {
+    return start(directory, port, Optional.empty(), more);
+  }
+
+  /**
+   * @param secrets empty for a broker that every account can reach
+   */
+  static EmbeddedBroker start(
+      Path directory, int port, Optional<ClusterSecrets> secrets, Consumer<Properties> more) {
     checkPort(port); // before creating any file
-    EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), more);
+    EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), secrets, more);
     KafkaExits.divertTo(broker.exitListener);
     try {
+      broker.directory.keepProtection(secrets.isPresent());
       broker.startServer(port);
       return broker;
     } catch (RuntimeException e) {
@@ -117,9 +130,10 @@ public final class EmbeddedBroker implements AutoCloseable {
       ports = LoopbackPorts.choose(port);
       try {
         if (OldRegistration.isIn(directory.path())) {
-          OldRegistration.fence(directory.path(), ports);
+          OldRegistration.fence(directory.path(), ports, this::protect);
         }
         Properties settings = BrokerSettings.of(directory.path(), ports);
+        protect(settings);
         more.accept(settings);
         server = new KafkaRaftServer(new KafkaConfig(settings), Time.SYSTEM);
         server.startup();
@@ -147,9 +161,17 @@ public final class EmbeddedBroker implements AutoCloseable {
     }
   }
 
+  private void protect(Properties settings) {
+    secrets.ifPresent(own -> BrokerSettings.protect(settings, own));
+  }
+
   /** The address for clients, in the form of {@code bootstrap.servers}. */
   public String bootstrap() {
     return LoopbackPorts.HOST + ":" + ports.broker();
+  }
+
+  int controllerPort() {
+    return ports.controller();
   }
 
   private void fatalFault(int status) {

@@ -1,5 +1,6 @@
 package io.coppice.embedded;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogFormat;
@@ -11,7 +12,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Properties;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.commons.io.FileUtils;
@@ -27,18 +31,20 @@ import org.apache.kafka.common.record.internal.RecordBatch;
 public final class EmbeddedCluster implements AutoCloseable {
 
   private final EmbeddedBroker broker;
+  private final Optional<ClusterSecrets> secrets;
   private EmbeddedRegistry registry;
   private TopicCatalogue.Sizing sizing;
 
   /** Deleted at the end; null if the directory stays. */
   private Path temporary;
 
-  private EmbeddedCluster(EmbeddedBroker broker) {
+  private EmbeddedCluster(EmbeddedBroker broker, Optional<ClusterSecrets> secrets) {
     this.broker = broker;
+    this.secrets = secrets;
   }
 
   /** One process reads all partitions, so more of them would only slow down transactions. */
-  private static final TopicCatalogue.Sizing SMALL =
+  public static final TopicCatalogue.Sizing SMALL =
       new TopicCatalogue.Sizing(2, 1, Optional.empty());
 
   /**
@@ -52,7 +58,7 @@ public final class EmbeddedCluster implements AutoCloseable {
   }
 
   /**
-   * Starts a cluster and waits until it serves clients.
+   * Starts a cluster that every account can reach, and waits until it serves clients.
    *
    * @param directory its data; created if it is new
    * @param brokerPort the broker's port on 127.0.0.1, or 0 for a free one
@@ -66,10 +72,74 @@ public final class EmbeddedCluster implements AutoCloseable {
   public static EmbeddedCluster start(
       Path directory, int brokerPort, int registryPort, TopicCatalogue.Sizing sizing) {
     checkVersion(directory);
+    return start(directory, brokerPort, registryPort, sizing, Optional.empty(), _ -> {});
+  }
+
+  /**
+   * Like {@link #start(Path, int)}, but only those who can read the directory can reach the log.
+   *
+   * @param ownerKey as in {@link ClusterSecrets}
+   */
+  public static EmbeddedCluster startProtected(
+      Path directory, TopicCatalogue.Sizing sizing, Path ownerKey) {
+    checkVersion(directory);
+    return start(
+        directory, 0, 0, sizing, Optional.of(ClusterSecrets.in(directory, ownerKey)), _ -> {});
+  }
+
+  /**
+   * Starts a protected cluster for a server. It keeps its ports across restarts, and lets standard
+   * tools read the log.
+   *
+   * @param ownerKey as in {@link ClusterSecrets}
+   * @param readerKey as in {@link ReaderAccess}
+   * @param warnings is told if another program has taken a port, so that the cluster has moved
+   * @throws EmbeddedClusterException as {@link #start(Path, int, int, TopicCatalogue.Sizing)}
+   */
+  public static EmbeddedCluster startServer(
+      Path directory,
+      TopicCatalogue.Sizing sizing,
+      Path ownerKey,
+      Path readerKey,
+      Consumer<Diagnostic> warnings)
+      throws IOException {
+    checkVersion(directory);
+    Optional<ServerPorts> before = ServerPorts.read(directory);
+    ServerPorts ports = ServerPorts.choose(before);
+    ReaderAccess readers = new ReaderAccess(directory, readerKey, ports.readers());
+    Optional<ClusterSecrets> secrets = Optional.of(ClusterSecrets.in(directory, ownerKey));
     EmbeddedCluster cluster =
-        new EmbeddedCluster(EmbeddedBroker.start(directory.resolve("broker"), brokerPort));
+        start(directory, ports.broker(), ports.registry(), sizing, secrets, readers::addListener);
+    try { // only now is it certain that no other server uses the directory
+      ports.write(directory);
+      readers.grantRights(cluster.config());
+      readers.writeFiles(cluster.config());
+    } catch (IOException | RuntimeException e) {
+      cluster.close();
+      throw e;
+    }
+    if (before.isPresent() && !before.get().equals(ports)) {
+      warnings.accept(
+          Diagnostic.warning(
+              "ports-moved",
+              "Another program has taken a port of the log, so it has moved. Your own readers may need the new addresses in %s.",
+              directory.resolve(ReaderAccess.FOR_JAVA)));
+    }
+    return cluster;
+  }
+
+  private static EmbeddedCluster start(
+      Path directory,
+      int brokerPort,
+      int registryPort,
+      TopicCatalogue.Sizing sizing,
+      Optional<ClusterSecrets> secrets,
+      Consumer<Properties> more) {
+    EmbeddedCluster cluster =
+        new EmbeddedCluster(
+            EmbeddedBroker.start(directory.resolve("broker"), brokerPort, secrets, more), secrets);
     try {
-      cluster.registry = EmbeddedRegistry.start(registryPort);
+      cluster.registry = EmbeddedRegistry.start(registryPort, secrets);
       cluster.sizing = ensureTopics(cluster.config(), sizing);
       return cluster;
     } catch (RuntimeException e) {
@@ -150,9 +220,18 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
   }
 
-  /** How to reach the cluster. */
+  /** How to reach the cluster, with the right to write. */
   public ClusterConfig config() {
-    return new ClusterConfig(broker.bootstrap(), registry.url());
+    return new ClusterConfig(
+        broker.bootstrap(),
+        registry.url(),
+        ClusterConfig.DEFAULT_TOPIC_PREFIX,
+        secrets.map(ClusterSecrets::kafkaProperties).orElse(Map.of()),
+        secrets.map(ClusterSecrets::registryProperties).orElse(Map.of()));
+  }
+
+  int controllerPort() {
+    return broker.controllerPort();
   }
 
   /** The topics' numbers of partitions. Existing topics may differ from the requested numbers. */

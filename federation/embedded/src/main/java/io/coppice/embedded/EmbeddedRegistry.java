@@ -1,5 +1,7 @@
 package io.coppice.embedded;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -10,7 +12,9 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
+import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -47,7 +51,14 @@ public final class EmbeddedRegistry implements AutoCloseable {
   private final SortedMap<Integer, Schema> schemas = ReleasedSchemas.byId();
   private final HttpPort http;
 
-  private EmbeddedRegistry(String host, int port) {
+  /** The value of the header Authorization that clients must send; empty if they need none. */
+  private final Optional<String> authorization;
+
+  private EmbeddedRegistry(String host, int port, Optional<ClusterSecrets> secrets) {
+    authorization =
+        secrets.map(
+            own ->
+                "Basic " + Base64.getEncoder().encodeToString(own.registryLogin().getBytes(UTF_8)));
     try {
       http = new HttpPort(host, port, this::answer);
     } catch (IOException e) {
@@ -72,7 +83,15 @@ public final class EmbeddedRegistry implements AutoCloseable {
    */
   public static EmbeddedRegistry start(String host, int port) {
     LoopbackPorts.requireValid(port);
-    return new EmbeddedRegistry(host, port);
+    return new EmbeddedRegistry(host, port, Optional.empty());
+  }
+
+  /**
+   * @param secrets empty for a registry without a password
+   */
+  static EmbeddedRegistry start(int port, Optional<ClusterSecrets> secrets) {
+    LoopbackPorts.requireValid(port);
+    return new EmbeddedRegistry(LoopbackPorts.HOST, port, secrets);
   }
 
   /** Empty if it is none of Avro's. */
@@ -90,6 +109,13 @@ public final class EmbeddedRegistry implements AutoCloseable {
   }
 
   private Answer answer(HttpExchange request) throws IOException {
+    byte[] given =
+        String.valueOf(request.getRequestHeaders().getFirst("Authorization")).getBytes(UTF_8);
+    if (!authorization.stream()
+        .allMatch(needed -> MessageDigest.isEqual(needed.getBytes(UTF_8), given))) {
+      return error(
+          401, "This registry needs the password in the file reader.properties of its host.");
+    }
     // Commands without --registry expect Apicurio's path, as in docker-compose.yml.
     String path = request.getRequestURI().getPath().replaceFirst("^/apis/ccompat/v7", "");
     Matcher id = ID.matcher(path);

@@ -13,6 +13,14 @@ final class LoopbackPorts {
 
   private LoopbackPorts() {}
 
+  static boolean isFree(int port) {
+    try (ServerSocket _ = bind(port)) {
+      return port != 0;
+    } catch (IOException | IllegalArgumentException _) {
+      return false;
+    }
+  }
+
   /**
    * Two different ports for the broker's listener and the controller's.
    *

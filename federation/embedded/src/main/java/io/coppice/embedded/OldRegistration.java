@@ -6,7 +6,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -59,10 +61,14 @@ final class OldRegistration {
   /**
    * Returns as soon as the broker is fenced. Nothing is left running.
    *
+   * @param security changes the settings as it does for the broker
    * @throws EmbeddedClusterException if the controller has not fenced it within a minute
    */
-  static void fence(Path directory, LoopbackPorts.Pair ports) throws InterruptedException {
-    KafkaConfig config = new KafkaConfig(BrokerSettings.controllerAlone(directory, ports));
+  static void fence(Path directory, LoopbackPorts.Pair ports, Consumer<Properties> security)
+      throws InterruptedException {
+    Properties settings = BrokerSettings.controllerAlone(directory, ports);
+    security.accept(settings);
+    KafkaConfig config = new KafkaConfig(settings);
     var disk = KafkaRaftServer.initializeLogDirs(config, log, "");
     try (Metrics metrics = new Metrics()) {
       SharedServer shared =

@@ -132,8 +132,7 @@ public record Coalition(Path directory, URI address) {
 
   /**
    * Writes {@code cluster.properties}, from which the operator's commands learn how to reach Kafka.
-   * They need it because an embedded broker has new ports after each start. The file may hold
-   * passwords.
+   * The file may hold passwords.
    */
   public void writeCluster(ClusterConfig cluster) {
     Path file = directory.resolve("cluster.properties");
@@ -229,6 +228,30 @@ public record Coalition(Path directory, URI address) {
   /** The relay's TLS key and certificate. The first call creates them. */
   public ServerKey key() {
     return ServerKey.in(directory.resolve(KEY), address.getHost());
+  }
+
+  /** The PEM file with which Coppice reads and writes the log. The first call creates it. */
+  public Path ownerKey() {
+    return logKey("owner");
+  }
+
+  /** The PEM file with which tools on this machine may read the log. The first call creates it. */
+  public Path readerKey() {
+    return logKey("reader");
+  }
+
+  private Path logKey(String subject) {
+    Path file = directory.resolve(subject + ".pem");
+    if (Files.notExists(file)) {
+      Path store = directory.resolve(subject + ".p12");
+      try {
+        WholeFile.writeSecret(file, ServerKey.in(store, subject).pem().getBytes(UTF_8));
+        WholeFile.delete(store);
+      } catch (IOException e) {
+        throw UserError.failed(e, file + " cannot be written: " + e.getMessage() + ".");
+      }
+    }
+    return file;
   }
 
   /**

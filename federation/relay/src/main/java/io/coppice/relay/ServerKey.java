@@ -97,6 +97,21 @@ public record ServerKey(KeyStore store) {
     }
   }
 
+  /** The private key and the certificate, as the text of a PEM file. */
+  String pem() {
+    try {
+      return block("PRIVATE KEY", store.getKey(NAME, PASSWORD).getEncoded())
+          + block("CERTIFICATE", store.getCertificate(NAME).getEncoded());
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  private static String block(String label, byte[] der) {
+    String text = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
+    return "-----BEGIN %s-----\n%s\n-----END %1$s-----\n".formatted(label, text);
+  }
+
   public SSLContext tls() {
     try {
       KeyManagerFactory keys =

@@ -7,6 +7,7 @@ import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.partner.models.ModelGate;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.relay.Coalition;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,9 +79,10 @@ public final class LogOption {
   private LogOption() {}
 
   /**
-   * Starts the broker and the registry of a demo's directory.
+   * Starts the broker and the registry of a demo's directory, or of a stopped host's. A host's stay
+   * closed to other accounts.
    *
-   * @param port of the broker; 0 for a free one
+   * @param port of a demo's broker; 0 for a free one
    * @throws UserError if the directory has no log
    * @throws EmbeddedClusterException if another process uses it
    */
@@ -88,7 +90,11 @@ public final class LogOption {
     if (!Files.isDirectory(dir.resolve("broker"))) {
       throw UserError.badInput("--dir " + dir + " has no log of a demo or a comparison.");
     }
-    EmbeddedCluster embedded = EmbeddedCluster.start(dir, port);
+    Optional<Coalition> hosted = Coalition.find(dir);
+    EmbeddedCluster embedded =
+        hosted.isPresent()
+            ? EmbeddedCluster.startProtected(dir, EmbeddedCluster.SMALL, hosted.get().ownerKey())
+            : EmbeddedCluster.start(dir, port);
     return new OpenLog(EventLog.of(embedded.config()), embedded);
   }
 }

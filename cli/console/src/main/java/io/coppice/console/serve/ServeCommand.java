@@ -1,8 +1,10 @@
 package io.coppice.console.serve;
 
+import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
+import io.coppice.relay.Coalition;
 import io.coppice.service.StopSignal;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -19,6 +21,11 @@ public final class ServeCommand extends Subcommand {
 
   @Override
   protected void execute() throws Exception {
+    if (Coalition.find(directory.dir).isPresent()) {
+      throw UserError.badInput(
+          "%s is the directory of a host: start 'coppice host', and give your tools its file reader.properties or reader.conf.",
+          directory.dir);
+    }
     try (StopSignal stop = new StopSignal();
         OpenLog log = LogOption.open(directory.dir, port)) {
       out.printf(
