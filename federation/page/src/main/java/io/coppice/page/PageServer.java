@@ -19,16 +19,17 @@ public final class PageServer implements AutoCloseable {
 
   private static final String LOOPBACK = "127.0.0.1";
 
+  private final PageAccess access;
   private final LiveLog live;
   private final ApplicationContext context;
   private final NettyEmbeddedServer server;
 
   /** Serves browsers on this machine, if possible on the default port. */
-  public static PageServer local(EventLog log) {
+  public static PageServer local(EventLog log, PageAccess access) {
     try {
-      return new PageServer(log, PageAccess.local(), LOOPBACK, DEFAULT_PORT);
+      return new PageServer(log, access, LOOPBACK, DEFAULT_PORT);
     } catch (UserError taken) {
-      return new PageServer(log, PageAccess.local(), LOOPBACK, 0);
+      return new PageServer(log, access, LOOPBACK, 0);
     }
   }
 
@@ -40,10 +41,11 @@ public final class PageServer implements AutoCloseable {
    * @throws UserError if it cannot listen there
    */
   public PageServer(EventLog log, PageAccess access, String host, int port) {
+    this.access = access;
     this.live = new LiveLog(log);
     this.context =
         ApplicationContext.builder()
-            .properties(settings(host, port))
+            .properties(settings(host, port, access))
             .singletons(live, access)
             .deduceEnvironment(false)
             .environmentPropertySource(false)
@@ -59,10 +61,11 @@ public final class PageServer implements AutoCloseable {
     }
   }
 
-  private static Map<String, Object> settings(String host, int port) {
+  private static Map<String, Object> settings(String host, int port, PageAccess access) {
     Map<String, Object> settings = new HashMap<>();
     settings.put("micronaut.server.host", host);
     settings.put("micronaut.server.port", port == 0 ? -1 : port);
+    access.token().ifPresent(_ -> settings.put("micronaut.server.context-path", access.path()));
     settings.put("micronaut.server.netty.parent.shutdown-quiet-period", "0s");
     settings.put("endpoints.all.enabled", false); // management is not public
     String files = "micronaut.router.static-resources.page.";
@@ -74,6 +77,11 @@ public final class PageServer implements AutoCloseable {
   /** The page's address for browsers on this machine, such as {@code http://127.0.0.1:8085}. */
   public String address() {
     return "http://" + LOOPBACK + ":" + server.getPort();
+  }
+
+  /** Like {@link #address}, with the token that a browser needs, if any. */
+  public String addressWithToken() {
+    return address() + access.token().map(token -> "/?token=" + token).orElse("");
   }
 
   /** Returns when the port is free again. */

@@ -109,9 +109,16 @@ class PageServerTest {
       assertThat(get(closed, "/?token=wrong").statusCode()).isEqualTo(401);
       HttpResponse<String> known = get(closed, "/?token=" + TOKEN);
       assertThat(known.statusCode()).isEqualTo(303);
-      String cookie = known.headers().firstValue("Set-Cookie").orElseThrow();
-      assertThat(cookie).containsIgnoringCase("HttpOnly").contains("SameSite=Lax");
-      assertThat(get(closed, "/", "Cookie", cookie.split(";")[0]).statusCode()).isEqualTo(200);
+      assertThat(known.headers().firstValue("Set-Cookie")).isEmpty();
+      String secret = known.headers().firstValue("Location").orElseThrow();
+      assertThat(secret).doesNotContain(TOKEN);
+      for (String file : List.of("", "app.js", "lib/lit/lit-html.js")) {
+        assertThat(get(closed, secret + file).statusCode()).as(file).isEqualTo(200);
+        assertThat(get(closed, "/" + file).statusCode()).as(file).isEqualTo(401);
+      }
+      assertThat(get(closed, "/api/live").statusCode()).isEqualTo(401);
+      assertThat(get(closed, secret + "api/live", "Sec-Fetch-Site", "cross-site").statusCode())
+          .isEqualTo(403);
     }
   }
 
@@ -126,8 +133,8 @@ class PageServerTest {
 
   @Test
   void usesAnotherPortIfTheDefaultIsTaken() throws Exception {
-    try (PageServer one = PageServer.local(log);
-        PageServer other = PageServer.local(log)) {
+    try (PageServer one = PageServer.local(log, PageAccess.local());
+        PageServer other = PageServer.local(log, PageAccess.local())) {
       assertThat(get(one, "/").statusCode()).isEqualTo(200);
       assertThat(get(other, "/").statusCode()).isEqualTo(200);
     }

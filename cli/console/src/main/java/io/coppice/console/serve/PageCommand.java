@@ -6,6 +6,7 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.page.PageServer;
 import io.coppice.page.web.PageAccess;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -46,10 +47,18 @@ public final class PageCommand extends Subcommand {
     PageAccess access = access();
     try (StopSignal stop = new StopSignal();
         OpenLog open = stop.untilThere(err, log::open);
-        PageServer page = new PageServer(open.log(), access, listen, port)) {
-      out.printf("The page is at %s%nCtrl-C ends it.%n", page.address());
+        PageServer page = new PageServer(open.log(), guarding(open.log(), access), listen, port)) {
+      out.printf(
+          "The page is at %s%nCtrl-C ends it.%n",
+          tokenFile == null ? page.addressWithToken() : page.address());
       stop.await();
     }
+  }
+
+  /** A log that needs a password or a key must not be open to every account through its page. */
+  private PageAccess guarding(EventLog shown, PageAccess given) {
+    boolean isProtected = !shown.cluster().clientProperties().isEmpty();
+    return isProtected && tokenFile == null && !noToken ? PageAccess.withNewToken() : given;
   }
 
   private PageAccess access() {

@@ -11,8 +11,6 @@ import io.micronaut.http.annotation.Filter;
 import io.micronaut.http.annotation.RequestFilter;
 import io.micronaut.http.annotation.ResponseFilter;
 import io.micronaut.http.annotation.ServerFilter;
-import io.micronaut.http.cookie.Cookie;
-import io.micronaut.http.cookie.SameSite;
 import java.net.URI;
 import java.util.Set;
 
@@ -20,7 +18,7 @@ import java.util.Set;
  * Rejects requests from strangers and foreign pages, and keeps our page from loading anything from
  * elsewhere.
  */
-@ServerFilter(Filter.MATCH_ALL_PATTERN)
+@ServerFilter(patterns = Filter.MATCH_ALL_PATTERN, appendContextPath = false)
 @Requires(beans = PageAccess.class)
 class AccessFilter {
 
@@ -30,8 +28,6 @@ class AccessFilter {
 
   /** Values of requests from our own page, and from people who type the address. */
   private static final Set<String> OWN_SITES = Set.of("same-origin", "none");
-
-  private static final String COOKIE = "coppice-page";
 
   private final PageAccess access;
 
@@ -47,16 +43,21 @@ class AccessFilter {
       return refusal(HttpStatus.MISDIRECTED_REQUEST, "The page does not accept this host name.");
     }
     String site = request.getHeaders().get("Sec-Fetch-Site");
-    if (request.getPath().startsWith("/api/") && site != null && !OWN_SITES.contains(site)) {
+    if (request.getPath().startsWith(access.path() + "/api/")
+        && site != null
+        && !OWN_SITES.contains(site)) {
       return refusal(HttpStatus.FORBIDDEN, "Other pages may not read this page.");
     }
     String given = request.getParameters().get("token");
-    if (given != null && access.isKnown(given)) {
-      return HttpResponse.seeOther(URI.create("/"))
-          .cookie(Cookie.of(COOKIE, given).path("/").httpOnly(true).sameSite(SameSite.Lax));
+    if (given != null
+        && access.token().isPresent()
+        && access.admits(PageAccess.pathFor(given) + "/")) {
+      return HttpResponse.seeOther(URI.create(access.path() + "/"));
     }
-    if (!access.isKnown(request.getCookies().findCookie(COOKIE).map(Cookie::getValue).orElse(""))) {
-      return refusal(HttpStatus.UNAUTHORIZED, "Add ?token= and the page's token to the address.");
+    if (!access.admits(request.getPath())) {
+      return refusal(
+          HttpStatus.UNAUTHORIZED,
+          "Add ?token= and the page's token to the address. 'coppice host' makes a new one at each start, and writes the address into page.txt.");
     }
     return null;
   }

@@ -1,9 +1,13 @@
 package io.coppice.page.web;
 
+import io.coppice.common.Tokens;
+import io.coppice.schemas.ContentDigest;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -39,6 +43,11 @@ public record PageAccess(Set<String> names, Optional<String> token) {
     return new PageAccess(Set.of(), Optional.of(token));
   }
 
+  /** Access for those who get a random token from this process. */
+  public static PageAccess withNewToken() {
+    return withToken(Tokens.random());
+  }
+
   /**
    * Whether a request uses one of our host names. Otherwise a foreign page may have bound its own
    * name to this machine, to read what its visitors can reach.
@@ -51,10 +60,23 @@ public record PageAccess(Set<String> names, Optional<String> token) {
             && names.contains(host.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT)));
   }
 
-  /** Whether a browser knows the token, or need not. */
-  boolean isKnown(String given) {
-    return token.isEmpty()
-        || MessageDigest.isEqual(
-            token.get().getBytes(StandardCharsets.UTF_8), given.getBytes(StandardCharsets.UTF_8));
+  /**
+   * The secret path under which the page lies; empty without a token. A cookie would not do,
+   * because browsers send it to all ports of a machine, also to those of other accounts.
+   */
+  public String path() {
+    return token.map(PageAccess::pathFor).orElse("");
+  }
+
+  static String pathFor(String token) {
+    byte[] digest = ContentDigest.newSha256().digest(token.getBytes(StandardCharsets.UTF_8));
+    return "/" + HexFormat.of().formatHex(digest, 0, 16);
+  }
+
+  /** Whether a request's path shows that its browser knows the token, or need not. */
+  boolean admits(String requested) {
+    byte[] secret = (path() + "/").getBytes(StandardCharsets.UTF_8);
+    return MessageDigest.isEqual(
+        secret, Arrays.copyOf(requested.getBytes(StandardCharsets.UTF_8), secret.length));
   }
 }

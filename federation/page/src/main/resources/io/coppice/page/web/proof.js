@@ -87,7 +87,8 @@ function evidence({ result, rounds, running }) {
   }
   return html`${count(result.rounds, 'round')}, ${count(result.updates, 'update')}, ${count(result.masks, 'mask')}:
     recomputed from ${bytes(result.updateBytes)} of updates, bit for bit.
-    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>.` : nothing}`;
+    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>.` : nothing}
+    ${result.junk.length ? `Ignored ${count(result.junk.length, 'junk record')} after the run’s end. The command below names the positions.` : nothing}`;
 }
 
 async function start(its, redraw) {
