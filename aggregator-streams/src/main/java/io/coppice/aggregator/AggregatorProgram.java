@@ -8,6 +8,7 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.HealthOptions;
 import io.coppice.service.TopicOptions;
 import io.coppice.service.micronaut.MicronautProgram;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -80,6 +81,14 @@ public final class AggregatorProgram extends MicronautProgram {
     } catch (IllegalArgumentException | ConfigException e) {
       throw UserError.badInput(e, e.getMessage());
     }
+  }
+
+  /** Beside a host, the usual port must stay free for that host, also while it restarts. */
+  @Override
+  protected HealthOptions.Defaults healthDefaults() {
+    return cluster.isHosted()
+        ? new HealthOptions.Defaults(HealthOptions.LOOPBACK, 0)
+        : super.healthDefaults();
   }
 
   @Override

@@ -243,7 +243,7 @@ public final class AggregatorService implements Service {
   }
 
   /** Publishes the metrics of Kafka's clients ({@code kafka.*}). */
-  void showClients(MeterRegistry meters) {
+  public void showClients(MeterRegistry meters) {
     clientMetrics = new KafkaStreamsMetrics(streams);
     clientMetrics.bindTo(meters);
   }

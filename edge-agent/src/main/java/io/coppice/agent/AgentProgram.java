@@ -12,6 +12,7 @@ import io.coppice.protocol.privacy.Voucher;
 import io.coppice.run.AgentData;
 import io.coppice.schemas.LogKeys;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.HealthOptions;
 import io.coppice.service.PeriodicTasks;
 import io.coppice.service.Program;
 import io.coppice.service.Service;
@@ -184,8 +185,8 @@ public final class AgentProgram extends Program {
 
   /** An invited organisation expects to open no port. */
   @Override
-  protected String defaultHttpHost() {
-    return invited.isPresent() ? "127.0.0.1" : super.defaultHttpHost();
+  protected HealthOptions.Defaults healthDefaults() {
+    return invited.isPresent() ? HealthOptions.Defaults.LOCAL : super.healthDefaults();
   }
 
   @Override

@@ -7,10 +7,10 @@ import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
 import io.coppice.consent.PartnerSets;
+import io.coppice.console.common.BootService;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.data.SnapshotOptions;
-import io.coppice.console.join.BootService;
 import io.coppice.console.join.ProgressDisplay;
 import io.coppice.engine.Cores;
 import io.coppice.partner.PartnerEvent;
@@ -128,7 +128,7 @@ final class JoinCommand extends Subcommand {
         new PartnerHome(
             invitation.partner(),
             Optional.ofNullable(directory).orElse(workingDirectory.resolve(invitation.partner())));
-    BootService service = new BootService(home, System.getProperty("os.name").startsWith("Mac"));
+    BootService service = new BootService(home.partner(), home.directory());
     if (withdraws) {
       home.withdraw();
       out.printf(
@@ -181,9 +181,12 @@ final class JoinCommand extends Subcommand {
           .proxy()
           .ifPresent(partner::proxy);
       partner.answerQuestions();
+      Path own =
+          home.directory().toAbsolutePath().normalize(); // it has the data's path and the proxy
       out.printf(
           "The service is running, and starts at boot. %s shows what it does.%n",
-          service.install());
+          service.install(
+              List.of("join", own.resolve(PartnerHome.INVITATION).toString(), "--dir=" + own)));
     } else {
       untilStopped(partner.start(), approver);
     }

@@ -2,6 +2,8 @@ package io.coppice.console;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import ch.qos.logback.classic.LoggerContext;
+import io.coppice.testing.Await;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -12,6 +14,7 @@ import java.nio.channels.Channels;
 import java.nio.channels.Pipe;
 import java.nio.file.Path;
 import java.util.Set;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
 /**
@@ -35,6 +38,11 @@ public final class CommandThread extends Process {
    * @param output the file for all that it prints
    */
   public CommandThread(Path directory, Path output, String... arguments) throws IOException {
+    // While another test initialises SLF4J, it hands out a substitute, which commands cannot use.
+    Await.until(
+        "logging is ready",
+        () -> LoggerFactory.getILoggerFactory() instanceof LoggerContext,
+        () -> "");
     PrintWriter out = new PrintWriter(output.toFile(), UTF_8);
     thread = Thread.ofPlatform().name(arguments[0]).start(() -> run(directory, out, arguments));
   }

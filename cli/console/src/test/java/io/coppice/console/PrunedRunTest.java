@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
+import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
@@ -73,7 +74,7 @@ class PrunedRunTest {
         .isEqualTo(savings.at("/rows/3/pruned").asLong())
         .isLessThan(savings.at("/rows/3/unpruned").asLong() * 3 / 4); // the graph stays
     try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
-        PageServer page = PageServer.local(EventLog.of(cluster.config()))) {
+        PageServer page = PageServer.local(EventLog.of(cluster.config()), PageAccess.local())) {
       EventLog log = EventLog.of(cluster.config());
       TrainingPlan run = TrainingPlans.all(log).getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())

@@ -15,8 +15,10 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -126,7 +128,7 @@ public final class ClusterOptions extends BrokerOptions {
 
   /**
    * Whether a log's broker on this machine has ended or moved. Kafka's clients would wait for it in
-   * vain, because {@code coppice host} gives its broker another port at each start.
+   * vain if it comes back with another port, another password or a restored log.
    */
   public boolean hasLost(EventLog log) {
     String broker = log.cluster().bootstrapServers();
@@ -285,6 +287,17 @@ public final class ClusterOptions extends BrokerOptions {
   /** The root cause, without the full stop that only some of Kafka's messages have. */
   private static String rootMessage(Throwable failure) {
     return String.valueOf(Failures.root(failure).getMessage()).replaceFirst("\\.+$", "");
+  }
+
+  /** The values that the environment gives, by the name of their option. */
+  public Map<String, Object> fromEnvironment() {
+    Map<String, Object> found = new HashMap<>();
+    value(null, "COPPICE_BOOTSTRAP").ifPresent(text -> found.put("--bootstrap", text));
+    value(null, "COPPICE_REGISTRY").ifPresent(text -> found.put("--registry", text));
+    value(null, "COPPICE_TOPIC_PREFIX").ifPresent(text -> found.put("--topic-prefix", text));
+    value(null, "COPPICE_COMMAND_CONFIG")
+        .ifPresent(text -> found.put("--command-config", Path.of(text)));
+    return found;
   }
 
   @Override

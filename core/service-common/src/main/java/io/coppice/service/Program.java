@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /**
@@ -25,15 +25,7 @@ public abstract class Program implements Callable<Integer> {
   @ArgGroup(exclusive = false, heading = "%nCluster:%n", order = 10)
   private ClusterOptions cluster = new ClusterOptions();
 
-  @Option(
-      names = "--http-port",
-      order = 100,
-      paramLabel = "PORT",
-      defaultValue = "" + HealthServer.DEFAULT_PORT)
-  private int httpPort;
-
-  @Option(names = "--http-host", order = 101, paramLabel = "ADDRESS")
-  private String httpHost;
+  @Mixin private final HealthOptions monitoring = new HealthOptions();
 
   @Spec private CommandSpec spec;
 
@@ -60,9 +52,9 @@ public abstract class Program implements Callable<Integer> {
     return false;
   }
 
-  /** The address on which health and metrics are served, unless an option names one. */
-  protected String defaultHttpHost() {
-    return "0.0.0.0";
+  /** Where health and metrics are served, unless options say otherwise. */
+  protected HealthOptions.Defaults healthDefaults() {
+    return HealthOptions.Defaults.EVERYWHERE;
   }
 
   /** What serves health and metrics for the program of this name. */
@@ -92,8 +84,7 @@ public abstract class Program implements Callable<Integer> {
    * @return false if the service has failed for good
    */
   private boolean serve(StopSignal stop) throws Exception {
-    String address = httpHost != null ? httpHost : defaultHttpHost();
-    try (HealthServer operations = HealthServer.open(address, httpPort, listener(spec.name()))) {
+    try (HealthServer operations = monitoring.open(healthDefaults(), listener(spec.name()))) {
       EventLog log = stop.untilThere(spec.commandLine().getErr(), this::openLog);
       try (Service service = start(log, operations.meters())) {
         operations.show(spec.name(), service::health);

@@ -1,11 +1,15 @@
 package io.coppice.host;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
+import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.relay.Coalition;
@@ -14,10 +18,14 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.schemas.TopicCatalogue;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.ClusterOptions;
+import io.coppice.service.HealthServer;
 import io.coppice.service.HostReport;
+import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,6 +45,8 @@ import java.util.function.Consumer;
  */
 public final class Host implements AutoCloseable {
 
+  public static final String PAGE_FILE = "page.txt";
+
   /** One process reads all partitions, so more of them would only slow down transactions. */
   private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
 
@@ -51,11 +61,17 @@ public final class Host implements AutoCloseable {
    * @param port where the relay listens; empty for the port of the coalition's address
    * @param testData for all runs; empty for the data that each run was started with
    * @param cluster that holds the log; empty for a broker in this process
+   * @param monitoring shows the health and metrics of all parts; empty if nothing does
+   * @param isTemporary whether the host never restarts, and no outside tool reads its log
    */
   public record Options(
-      Optional<Integer> port, Optional<Path> testData, Optional<ClusterOptions> cluster) {
-    public static final Options DEFAULT =
-        new Options(Optional.empty(), Optional.empty(), Optional.empty());
+      Optional<Integer> port,
+      Optional<Path> testData,
+      Optional<ClusterOptions> cluster,
+      Optional<HealthServer> monitoring,
+      boolean isTemporary) {
+    public static final Options TEMPORARY =
+        new Options(Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty(), true);
   }
 
   /** A partner has seen records of these runs that the log lacks, as after a restore. */
@@ -71,7 +87,12 @@ public final class Host implements AutoCloseable {
   /** When each recent fault was last seen. */
   private final Map<Diagnostic, Instant> recentFaults = new HashMap<>();
 
-  private Host(Coalition coalition, HostServices services, int port, List<Diagnostic> warnings)
+  private Host(
+      Coalition coalition,
+      HostServices services,
+      int port,
+      List<Diagnostic> warnings,
+      MeterRegistry meters)
       throws IOException {
     this.warnings = List.copyOf(warnings);
     this.coalition = coalition;
@@ -83,7 +104,7 @@ public final class Host implements AutoCloseable {
             services.log(),
             coalition.partners(),
             Endpoint.open(coalition, port).narrowed(),
-            new SimpleMeterRegistry());
+            meters);
   }
 
   /**
@@ -107,20 +128,46 @@ public final class Host implements AutoCloseable {
   public static Host start(Coalition coalition, Options options)
       throws IOException, InterruptedException {
     List<Diagnostic> warnings = new ArrayList<>();
-    HostServices services = startServices(coalition, options, warnings::add);
+    closeToOthers(coalition.directory(), warnings);
+    MeterRegistry meters =
+        options.monitoring().map(HealthServer::meters).orElseGet(SimpleMeterRegistry::new);
+    HostServices services = startServices(coalition, options, meters, warnings::add);
     try {
       coalition.writeCluster(services.log().cluster());
       int port = options.port().orElse(coalition.address().getPort());
-      return new Host(coalition, services, port, warnings);
+      Host host = new Host(coalition, services, port, warnings, meters);
+      options.monitoring().ifPresent(host::show);
+      return host;
     } catch (IOException | RuntimeException e) {
       services.close();
       throw e;
     }
   }
 
+  /**
+   * The aggregator's state can hold sums. A mounted volume may have another owner, so a failure
+   * only warns.
+   */
+  private static void closeToOthers(Path directory, List<Diagnostic> warnings) {
+    try {
+      Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+    } catch (IOException | UnsupportedOperationException e) {
+      warnings.add(
+          Diagnostic.warning(
+              "open-directory",
+              "%s cannot be closed to other accounts, so they may be able to read sums; make yourself its owner.",
+              directory));
+    }
+  }
+
+  private void show(HealthServer server) {
+    services.show(server);
+    server.show("relay", relay::health);
+  }
+
   private static HostServices startServices(
-      Coalition coalition, Options options, Consumer<Diagnostic> warnings)
-      throws InterruptedException {
+      Coalition coalition, Options options, MeterRegistry meters, Consumer<Diagnostic> warnings)
+      throws IOException, InterruptedException {
     Path directory = coalition.directory();
     TestData test =
         run ->
@@ -129,20 +176,38 @@ public final class Host implements AutoCloseable {
                 .or(() -> coalition.testData(run.id()))
                 .map(path -> () -> run.readTestData(path, coalition.schema(run.id())));
     if (options.cluster().isEmpty()) {
-      return HostServices.start(directory, EmbeddedCluster.start(directory, 0, 0, SIZING), test);
+      EmbeddedCluster broker =
+          options.isTemporary()
+              ? EmbeddedCluster.startProtected(directory, SIZING, coalition.ownerKey())
+              : EmbeddedCluster.startServer(
+                  directory, SIZING, coalition.ownerKey(), coalition.readerKey(), warnings);
+      return HostServices.start(directory, broker, test, meters);
     }
     ClusterOptions cluster = options.cluster().get();
     String prefix = cluster.config().topicPrefix();
     TopicCatalogue topics = AggregatorConfig.topics(prefix, warnings);
     Sizing sizing = cluster.createTopics(topics, Sizing.DEFAULT);
-    return HostServices.start(directory, EventLog.of(cluster.config()), sizing, test);
+    return HostServices.start(directory, EventLog.of(cluster.config()), sizing, test, meters);
   }
 
   public HostServices services() {
     return services;
   }
 
-  /** The settings of an external cluster that put the log at risk. */
+  /**
+   * Starts the live page, and returns its address. That has a new token after each start, and is
+   * also written into the coalition's file {@value #PAGE_FILE}.
+   */
+  public String startPage() throws IOException {
+    String address = services.page(PageAccess.withNewToken());
+    WholeFile.writeSecret(
+        coalition.directory().resolve(PAGE_FILE), (address + "\n").getBytes(UTF_8));
+    return address;
+  }
+
+  /**
+   * What the operator should know about the log's cluster, such as settings that put it at risk.
+   */
   public List<Diagnostic> warnings() {
     return warnings;
   }

@@ -7,18 +7,22 @@ import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.PageServer;
+import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningService;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.service.Health;
+import io.coppice.service.HealthServer;
 import io.coppice.service.HostReport;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.binder.system.DiskSpaceMetrics;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -42,12 +46,16 @@ public final class HostServices implements AutoCloseable {
   /** Empty if the log is elsewhere. */
   private final Optional<EmbeddedCluster> cluster;
 
+  private final MeterRegistry meters;
+
   private AggregatorService aggregator;
   private PruningService pruning;
   private PageServer page;
   private final HostClock clock = new HostClock();
 
-  private HostServices(Path directory, EventLog log, Optional<EmbeddedCluster> cluster) {
+  private HostServices(
+      Path directory, EventLog log, Optional<EmbeddedCluster> cluster, MeterRegistry meters) {
+    this.meters = meters;
     this.directory = directory;
     this.log = log;
     this.cluster = cluster;
@@ -58,15 +66,18 @@ public final class HostServices implements AutoCloseable {
    *
    * @param directory keeps the services' state
    * @param cluster is closed with the services, also if they fail to start
+   * @param meters gets the metrics of all services
    */
-  public static HostServices start(Path directory, EmbeddedCluster cluster, TestData test) {
-    return new HostServices(directory, EventLog.of(cluster.config()), Optional.of(cluster))
+  public static HostServices start(
+      Path directory, EmbeddedCluster cluster, TestData test, MeterRegistry meters) {
+    return new HostServices(directory, EventLog.of(cluster.config()), Optional.of(cluster), meters)
         .startOrClose(cluster.sizing(), test);
   }
 
   /** Starts the services on an external cluster, whose topics have this sizing. */
-  static HostServices start(Path directory, EventLog log, Sizing sizing, TestData test) {
-    return new HostServices(directory, log, Optional.empty()).startOrClose(sizing, test);
+  static HostServices start(
+      Path directory, EventLog log, Sizing sizing, TestData test, MeterRegistry meters) {
+    return new HostServices(directory, log, Optional.empty(), meters).startOrClose(sizing, test);
   }
 
   private HostServices startOrClose(Sizing sizing, TestData test) {
@@ -82,22 +93,44 @@ public final class HostServices implements AutoCloseable {
   private void startServices(Sizing sizing, TestData test) {
     AggregatorConfig config =
         AggregatorConfig.of(log.cluster(), directory.resolve("streams"), MEMBER);
-    aggregator = new AggregatorService(config, sizing, log.serdes(), new SimpleMeterRegistry());
+    aggregator = new AggregatorService(config, sizing, log.serdes(), meters);
     aggregator.start(); // it gets its share of the work while the others start
-    pruning = new PruningService(log, config.instanceId(), test, new SimpleMeterRegistry());
+    pruning = new PruningService(log, config.instanceId(), test, meters);
     pruning.start();
+  }
+
+  /** Adds the services, Kafka's clients and the log's disk to what monitoring sees. */
+  void show(HealthServer server) {
+    server.show("aggregator", aggregator::health);
+    server.show("pruning-service", pruning::health);
+    aggregator.showClients(meters);
+    if (cluster.isPresent()) {
+      new DiskSpaceMetrics(directory.toFile()).bindTo(meters);
+      server.show("broker", this::brokerHealth);
+    }
+  }
+
+  private Health brokerHealth() {
+    File disk = directory.toFile();
+    List<String> faults =
+        Stream.concat(
+                diskFault().stream(),
+                hasBrokerFailed() ? Stream.of("The broker has failed.") : Stream.empty())
+            .toList();
+    return new Health(
+        !hasBrokerFailed(), faults.isEmpty(), Map.of("freeBytes", disk.getUsableSpace()), faults);
   }
 
   public EventLog log() {
     return log;
   }
 
-  /** Where a browser shows the runs live. The first call starts the page. */
-  public synchronized String page() {
+  /** Where a browser shows the runs live. The first call starts the page, with this access. */
+  public synchronized String page(PageAccess access) {
     if (page == null) {
-      page = PageServer.local(log);
+      page = PageServer.local(log, access);
     }
-    return page.address();
+    return page.addressWithToken();
   }
 
   /** Why no run can continue until this process is restarted; empty while runs can. */

@@ -109,7 +109,7 @@ class GuidesTest extends CoalitionStory {
     awaitEnd("tumours-2");
     awaitChoice(reader, "tumours-2"); // a partner that is two runs behind would skip this model
     operator.shell(guide.next("0 3 * * 1  cd fl", "cd ."));
-    agree("At least 2 other runs have used the same data");
+    agree("At least 2 other runs have trained this model");
     awaitEnd("tumours-3");
     assertThat(operator.shell(guide.next("--dry-run"))).contains("newest.csv");
   }
@@ -125,7 +125,7 @@ class GuidesTest extends CoalitionStory {
         guide.skip(command, "it needs four partners, so AbsentPartnersTest plays that story");
       }
       operator.shell(guide.next("run start"));
-      agree("rounds is 3 instead of");
+      agree("Run tumours-4 needs your consent.");
       awaitEnd("tumours-4");
     }
   }

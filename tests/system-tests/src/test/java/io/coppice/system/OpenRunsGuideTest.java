@@ -38,9 +38,7 @@ class OpenRunsGuideTest extends CoalitionStory {
       SmallMnist.write(operator.file("test-digits"), 300, 100);
 
       String printed =
-          operator.shell(
-              guide.next("run start")
-                  + " --rounds 8 --set pruning.reconfigure-every=4");
+          operator.shell(guide.next("run start") + " --rounds 8 --set pruning.reconfigure-every=4");
       ShownOutput.in("docs/open-runs.md", "is defined").assertPrinted(printed);
       assertThat(command("run show digits-1")).contains("measured");
       assertThat(members.getFirst().shell(guide.next("result"))).contains("is verified");

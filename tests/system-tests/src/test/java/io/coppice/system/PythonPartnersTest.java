@@ -267,7 +267,7 @@ class PythonPartnersTest {
     count(Map.of("ANSWERS", "y\n"), "c");
 
     finish(run);
-    assertThat(output("c")).contains("Its keepers are a, b.").endsWith("counted to 2\n");
+    assertThat(output("c")).contains("The keepers a, b together").endsWith("counted to 2\n");
     assertThat(directory.resolve("c/c/keeper")).isEmptyDirectory();
   }
 

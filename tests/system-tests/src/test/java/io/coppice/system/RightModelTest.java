@@ -118,7 +118,7 @@ class RightModelTest extends CoalitionStory {
     assertHeldBack(asPartner(north, "model", "export", "--out", north.file("newest.onnx")));
 
     for (Machine.Command join : joins.values()) {
-      join.await("The other partners wait for you: run cut-2");
+      join.await("Run cut-2 needs your consent.");
       join.answer("yes");
     }
     awaitRound("cut-2", 3);

@@ -179,7 +179,8 @@ class RunCommandsTest {
         .contains("round 5 (100 %): accuracy")
         // Six rounds may be too few to recover from two cuts.
         .containsPattern(
-            "Run pruned is finished\\.\\RIts best model has accuracy .*\\R+To verify .*\\R"
+            "Run pruned is finished\\.\\RIts best model has accuracy .*\\R"
+                + "That is the model after round \\d, with density .*\\R+To verify .*\\R"
                 + "  coppice result pruned .*\\R+(Warning: The pruned model .*\\R)?\\z");
     assertThat(log.events(RunStopped.class)).hasSize(1);
     assertThat(log.events(RunResumed.class)).hasSize(1);

@@ -74,7 +74,7 @@ class StatisticsTest extends CoalitionStory {
         operator.type(
             "coppice run start --run again --rounds 6 --data north.csv --pruning probe --set evaluation.every=1");
     for (Machine.Command join : joins.values()) {
-      join.await("It counts the same people again");
+      join.await("counts the same people again");
       join.answer("yes");
     }
     again.succeed();

@@ -174,7 +174,7 @@ class TwelveMonthsTest extends CoalitionStory {
     badMonth();
     noise();
     joins.get(east).await("Against alone: ");
-    assertThat(joins.get(east).output().split("A new set of partners"))
+    assertThat(joins.get(east).output().split("[Aa] new set of partners"))
         .as("asked twice")
         .hasSize(3);
     assertThat(proxy.tunnels()).isGreaterThan(3);

@@ -39,7 +39,6 @@ class WayOnTest extends CoalitionStory {
     assertThat(status("first-2").get("rounds").asInt()).isEqualTo(40 - closed);
     for (Machine.Command join : remaining) {
       join.await("that may show most of their rows");
-      join.await("The other partners wait for you: run first-2");
       join.answer("yes");
     }
     awaitEnd("first-2");

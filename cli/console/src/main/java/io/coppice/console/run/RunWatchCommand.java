@@ -1,5 +1,6 @@
 package io.coppice.console.run;
 
+import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.Subcommand;
@@ -9,6 +10,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.Assessment;
+import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
@@ -19,6 +21,7 @@ import io.coppice.service.ClusterOptions;
 import io.coppice.service.StopSignal;
 import java.io.PrintWriter;
 import java.io.Writer;
+import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -91,10 +94,15 @@ final class RunWatchCommand extends Subcommand {
     Assessment assessment = Assessment.of(view);
     if (run.algorithm().trainsNetwork() && assessment.level() != Assessment.Level.USELESS) {
       ResultChoice choice = ResultChoice.of(view);
-      choice
-          .best()
-          .flatMap(RoundProgress::verdict)
-          .ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+      Optional<MetricsSummary> tested = choice.best().flatMap(RoundProgress::verdict);
+      tested.ifPresent(best -> out.printf("Its best model has %s.%n", best.withBaseline()));
+      tested
+          .filter(best -> best.round() >= 0)
+          .ifPresent(
+              best ->
+                  out.printf(
+                      "That is the model after %s, with density %s.%n",
+                      Figures.round(best.round()), Figures.decimals(best.density(), 4)));
       choice.whyNotHighest().ifPresent(out::println);
       view.validatedResult().ifPresent(out::println);
       if (!run.hasLayers()) {

@@ -30,7 +30,7 @@ class DashboardTest {
 
   /** Finds names of metrics: our own, and those of Kafka's client and the JVM that we use. */
   private static final Pattern METRIC =
-      Pattern.compile("\\b(?:coppice|kafka|jvm|process|system)_[a-z_]+\\b|\\bup\\b");
+      Pattern.compile("\\b(?:coppice|kafka|jvm|process|system|disk)_[a-z_]+\\b|\\bup\\b");
 
   private static JsonNode dashboard;
   private static String alerts;

@@ -24,6 +24,7 @@ import io.coppice.host.HostServices;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.page.terminal.RunDisplay;
+import io.coppice.page.web.PageAccess;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Plan;
 import io.coppice.planner.SettingsText;
@@ -98,7 +99,9 @@ public final class Federation implements AutoCloseable {
         "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
     return new Federation(
-        directory, HostServices.start(directory, cluster, TestData.always(Optional.of(test))));
+        directory,
+        HostServices.start(
+            directory, cluster, TestData.always(Optional.of(test)), new SimpleMeterRegistry()));
   }
 
   /**
@@ -120,7 +123,7 @@ public final class Federation implements AutoCloseable {
 
   /** Where a browser shows the runs live. */
   public String page() {
-    return services.page();
+    return services.page(PageAccess.local());
   }
 
   /**

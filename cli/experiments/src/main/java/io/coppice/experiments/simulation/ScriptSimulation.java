@@ -98,7 +98,7 @@ public final class ScriptSimulation {
     Overrides settings = settings();
     Path work = Files.createDirectory(directory.resolve("work")); // fails if any keys could exist
     Coalition coalition = Host.coalition(work.resolve("host"), LOOPBACK + ":" + freePort());
-    Host host = Host.start(coalition, Host.Options.DEFAULT);
+    Host host = Host.start(coalition, Host.Options.TEMPORARY);
     EventLog log = host.services().log();
 
     for (String name : names) {

@@ -60,8 +60,7 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
       problems.expect(
           false,
           key,
-          "A private run needs %s, a file with their names and public keys (docs/operations.md);"
-              + " --no-privacy makes an open run.",
+          "A private run needs %s, who come from a coalition: start it in the directory of 'coppice host', or give --coalition; --no-privacy makes an open run.",
           key);
       return;
     }
@@ -106,8 +105,7 @@ record PrivacyRules(TrainingRun run, DefinitionRules.Findings problems) {
       problems.expect(
           agents != null,
           key,
-          "A private run needs %s, a file with all agents, their partners and vouchers"
-              + " (docs/operations.md).",
+          "A private run needs %s, which a coalition provides: all agents, with their partners and vouchers.",
           key);
       return;
     }

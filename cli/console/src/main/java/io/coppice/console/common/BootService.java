@@ -1,23 +1,28 @@
-package io.coppice.console.join;
+package io.coppice.console.common;
 
+import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.consent.PartnerHome;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Starts a partner's {@code coppice join} at boot, as the user who installs it: with systemd on
- * Linux, and with launchd on macOS.
+ * Starts a command of Coppice at boot, as the user who installs it: with systemd on Linux, and with
+ * launchd on macOS. Every account can read the service's file, so no argument may be a secret.
+ *
+ * @param title names the service, such as {@code host} or a partner's name
+ * @param home the command's own directory
  */
-public record BootService(PartnerHome home, boolean isMac) {
+public record BootService(String title, Path home, boolean isMac) {
 
   private static final String UNIT =
       """
       [Unit]
-      Description=Coppice partner %s
+      Description=Coppice %s
       Wants=network-online.target
       After=network-online.target
 
@@ -46,13 +51,17 @@ public record BootService(PartnerHome home, boolean isMac) {
       </dict></plist>
       """;
 
+  public BootService(String title, Path home) {
+    this(title, home, System.getProperty("os.name").startsWith("Mac"));
+  }
+
   /** A partner may have the same name in two coalitions, but not the same directory. */
   private String name() {
-    return "coppice-%s-%08x".formatted(home.partner(), directory().hashCode());
+    return "coppice-%s-%08x".formatted(title, directory().hashCode());
   }
 
   private String directory() {
-    return home.directory().toAbsolutePath().normalize().toString();
+    return home.toAbsolutePath().normalize().toString();
   }
 
   private String target() {
@@ -61,19 +70,17 @@ public record BootService(PartnerHome home, boolean isMac) {
         : "/etc/systemd/system/" + name() + ".service";
   }
 
-  /** The service's file. Data and proxy are in the partner's directory, so it has no password. */
-  String text() {
+  /** The service's file. */
+  String text(List<String> arguments) {
     String user = System.getProperty("user.name");
-    Stream<String> words =
+    Stream<String> launcher =
         Stream.of(
             "/usr/bin/env",
             "JAVA_HOME=" + System.getProperty("java.home"),
             "LC_ALL=" + (isMac ? "en_US.UTF-8" : "C.UTF-8"),
             "COPPICE_JAVA_OPTS=" + System.getenv().getOrDefault("COPPICE_JAVA_OPTS", ""),
-            System.getProperty("coppice.launcher", "coppice"),
-            "join",
-            directory() + "/" + PartnerHome.INVITATION,
-            "--dir=" + directory());
+            System.getProperty("coppice.launcher", "coppice"));
+    Stream<String> words = Stream.concat(launcher, arguments.stream());
     return isMac
         ? PLIST.formatted(
             xml(name()),
@@ -81,7 +88,7 @@ public record BootService(PartnerHome home, boolean isMac) {
             words.map(BootService::xml).collect(Collectors.joining()),
             xml(directory() + "/service.log"))
         : UNIT.formatted(
-            home.partner(), user, words.map(BootService::quoted).collect(Collectors.joining(" ")));
+            title, user, words.map(BootService::quoted).collect(Collectors.joining(" ")));
   }
 
   private static String xml(String text) {
@@ -93,14 +100,19 @@ public record BootService(PartnerHome home, boolean isMac) {
     return '"' + word.replaceAll("[\\\\%$]", "$0$0").replace("\"", "\\\"") + '"';
   }
 
-  /** Installs and starts the service, and says where its output goes. */
-  public String install() throws InterruptedException {
-    home.write("service", text());
+  /**
+   * Installs and starts the service, and says where its output goes.
+   *
+   * @param arguments those of {@code coppice}; all paths must be absolute
+   */
+  public String install(List<String> arguments) throws IOException, InterruptedException {
+    WholeFile.write(home.resolve("service"), file -> Files.writeString(file, text(arguments)));
     asRoot("install", "-m", "644", directory() + "/service", target());
     if (isMac) {
       asRoot("launchctl", "bootstrap", "system", target());
-      return home.file("service.log").toString();
+      return home.resolve("service.log").toString();
     }
+    asRoot("systemctl", "daemon-reload"); // it may know an earlier version of the file
     asRoot("systemctl", "enable", "--now", name());
     return "'journalctl -u " + name() + "'";
   }

@@ -1,13 +1,13 @@
-package io.coppice.console.join;
+package io.coppice.console.common;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.coppice.consent.PartnerHome;
 import io.coppice.testing.Tools;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Tag;
@@ -18,11 +18,11 @@ import org.junit.jupiter.api.io.TempDir;
 class BootServiceTest {
 
   private static final Path ODD = Path.of("/srv/R&D <1>/100% \"$HOME\"\\x");
-  private final PartnerHome home = new PartnerHome("north", ODD);
+  private static final List<String> COMMAND = List.of("join", ODD + "/invitation", "--dir=" + ODD);
 
   @Test
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
-    String unit = new BootService(home, false).text();
+    String unit = new BootService("north", ODD, false).text(COMMAND);
     assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
     Tools.need(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd-analyze");
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
@@ -37,7 +37,7 @@ class BootServiceTest {
 
   @Test
   void aParserFindsTheCommandInThePropertyList() throws Exception {
-    byte[] list = new BootService(home, true).text().getBytes(UTF_8);
+    byte[] list = new BootService("north", ODD, true).text(COMMAND).getBytes(UTF_8);
     var words =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()
