@@ -119,6 +119,50 @@ tests:
           - exp_labels: {severity: warning, job: aggregator, instance: 'a:8084'}
             exp_annotations: {summary: 'More than 90 % of the heap of aggregator a:8084 is in use after collections.'}
 
+  - name: a host that is well raises nothing, although no agent or added aggregator is scraped
+    interval: 15s
+    input_series:
+      - {series: 'up{job="host", instance="h:8084"}', values: '1x240'}
+      - {series: 'coppice_shard_rounds_open{instance="h:8084", partition="0"}', values: '1x240'}
+      - {series: 'coppice_aggregator_shard_partitions{instance="h:8084"}', values: '4x240'}
+      - {series: 'coppice_run_phase{run="r", phase="round_open"}', values: '1x240'}
+      - {series: 'coppice_round_quorum{run="r"}', values: '2x240'}
+    alert_rule_test: *silent
+
+  - name: a host whose disk fills up while its runs stand still
+    interval: 15s
+    input_series:
+      - {series: 'up{job="host", instance="h:8084"}', values: '1x160 0x20'}
+      - {series: 'disk_total_bytes{job="host", instance="h:8084"}', values: '100e9x160'}
+      - {series: 'disk_free_bytes{job="host", instance="h:8084"}', values: '6e9x20 4e9x140'}
+      - {series: 'coppice_run_phase{run="kept", phase="unblinding"}', values: '1x160'}
+      - {series: 'coppice_round_number{run="kept"}', values: '3x160'}
+      - {series: 'coppice_run_phase{run="busy", phase="unblinding"}', values: '1x160'}
+      - {series: 'coppice_round_number{run="busy"}', values: '0+1x160'}
+      - {series: 'coppice_run_phase{run="new", phase="starting"}', values: '1x160'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: CoppiceDiskNearlyFull}
+      - eval_time: 6m
+        alertname: CoppiceDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: host, instance: 'h:8084'}
+            exp_annotations: {summary: "The log's disk has only 4GB free, and the host stops when it is full."}
+      - eval_time: 11m
+        alertname: CoppiceKeepersOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, run: kept, phase: unblinding}
+            exp_annotations: {summary: 'Run kept waits for its keepers to unblind a round.'}
+      - eval_time: 31m
+        alertname: CoppiceRunNotStarted
+        exp_alerts:
+          - exp_labels: {severity: warning, run: new, phase: starting}
+            exp_annotations: {summary: 'Run new has waited for its first round for 30 minutes.'}
+      - eval_time: 44m
+        alertname: CoppiceHostDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: host, instance: 'h:8084'}
+            exp_annotations: {summary: 'The host h:8084 does not answer, so no run continues.'}
+
   - name: no aggregator at all
     interval: 15s
     input_series:

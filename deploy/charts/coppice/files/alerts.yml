@@ -2,15 +2,30 @@
 groups:
   - name: instances
     rules:
+      - alert: CoppiceHostDown
+        expr: up{job="host"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The host {{ $labels.instance }} does not answer, so no run continues.
+
+      - alert: CoppiceDiskNearlyFull
+        expr: disk_free_bytes{job="host"} < clamp(disk_total_bytes / 5, 1e8, 5e9)
+        labels: {severity: critical}
+        annotations:
+          summary: The log's disk has only {{ $value | humanize }}B free, and the host stops when it is full.
+
       - alert: CoppiceAggregatorDown
-        expr: up{job="aggregator"} == 0 or absent(up{job="aggregator"})
+        expr: up{job="aggregator"} == 0 or (absent(up{job="aggregator"}) unless on () up{job="host"})
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: An aggregator instance does not answer, or there is none.
 
       - alert: CoppicePartitionsWithoutAggregator
-        expr: (count(count by (partition) (coppice_shard_rounds_open)) or vector(0)) < max(coppice_aggregator_shard_partitions)
+        expr: >-
+          (count(count by (partition) (coppice_shard_rounds_open)) or vector(0)) < max(coppice_aggregator_shard_partitions)
+          unless on () up{job="host"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -36,7 +51,7 @@ groups:
           summary: Stream threads of {{ $labels.instance }} keep failing; broker or registry do not answer in time.
 
       - alert: CoppicePruningServiceDown
-        expr: absent(up{job="pruning-service"} == 1)
+        expr: absent(up{job="pruning-service"} == 1) unless on () up{job="host"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -56,7 +71,9 @@ groups:
           summary: Agent {{ $labels.agent }} keeps failing and starting over.
 
       - alert: CoppiceTooFewAgents
-        expr: (count(up{job="agent"} == 1) or vector(0)) < max(coppice_round_quorum and on (run) coppice_run_phase{phase="round_open"} == 1)
+        expr: >-
+          (count(up{job="agent"} == 1) or vector(0)) < max(coppice_round_quorum and on (run) coppice_run_phase{phase="round_open"} == 1)
+          unless on () up{job="host"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -86,6 +103,20 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The open round of run {{ $labels.run }} is {{ $value | humanizeDuration }} past its deadline.
+
+      - alert: CoppiceKeepersOverdue
+        expr: coppice_run_phase{phase="unblinding"} == 1 and on (run) changes(coppice_round_number[5m]) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Run {{ $labels.run }} waits for its keepers to unblind a round.
+
+      - alert: CoppiceRunNotStarted
+        expr: coppice_run_phase{phase="starting"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Run {{ $labels.run }} has waited for its first round for 30 minutes.
 
       - alert: CoppiceMaskOverdue
         expr: coppice_run_phase{phase="waiting_for_mask"} == 1
