@@ -137,14 +137,14 @@ services:
       <<: *health
       test: [CMD, bash, -c, *answers, "8084", /health]
 
-  # 'coppice join' opens no port. It counts as healthy once it has its owner's consent.
+  # 'coppice join' opens no port. It counts as healthy once the directory $PARTNER has its owner's consent.
   partner:
     <<: *command
     healthcheck:
       <<: *health
       start_period: 300s
       start_interval: 2s
-      test: [CMD, test, -e, home/consent.json]
+      test: [CMD, bash, -c, 'test -e "$$PARTNER/home/consent.json"']
 
   builds-image:
     <<: *program

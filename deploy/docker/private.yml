@@ -13,6 +13,8 @@ x-files: &files partners:/var/lib/coppice/partners
 # The list of keys and these options answer all questions, because nobody is there to ask.
 x-partner: &partner
   extends: {file: deploy/docker/common.yml, service: partner}
+  # Not working_dir, because Docker would create that directory first, and for root.
+  entrypoint: [bash, -c, 'cd "$$PARTNER" && exec coppice "$$@"', coppice]
   command: [join, invitation, --dir, home, --data, digits, --partners, partners.json, --trust-operator, --max-epsilon, none]
   volumes: [*files]
   mem_limit: 512m
@@ -41,15 +43,15 @@ services:
   # Each partner trains, and runs a keeper. Only all keepers together can unblind the sum of a round's updates.
   partner-a:
     <<: *partner
-    working_dir: /var/lib/coppice/partners/partner-a
+    environment: {PARTNER: partners/partner-a}
 
   partner-b:
     <<: *partner
-    working_dir: /var/lib/coppice/partners/partner-b
+    environment: {PARTNER: partners/partner-b}
 
   partner-c:
     <<: *partner
-    working_dir: /var/lib/coppice/partners/partner-c
+    environment: {PARTNER: partners/partner-c}
 
   agent:
     scale: 0
