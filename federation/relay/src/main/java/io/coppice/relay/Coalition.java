@@ -12,6 +12,7 @@ import io.coppice.schemas.keys.KeyFile;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.net.URI;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -245,8 +246,10 @@ public record Coalition(Path directory, URI address) {
     if (Files.notExists(file)) {
       Path store = directory.resolve(subject + ".p12");
       try {
-        WholeFile.writeSecret(file, ServerKey.in(store, subject).pem().getBytes(UTF_8));
+        WholeFile.createSecret(file, ServerKey.in(store, subject).pem().getBytes(UTF_8));
         WholeFile.delete(store);
+      } catch (FileAlreadyExistsException _) {
+        // Another process was faster, and its broker may use that key already.
       } catch (IOException e) {
         throw UserError.failed(e, file + " cannot be written: " + e.getMessage() + ".");
       }
