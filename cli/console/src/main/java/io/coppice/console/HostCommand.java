@@ -98,6 +98,10 @@ final class HostCommand extends Subcommand {
         options.put(option.longestName(), option.getValue());
       }
     }
+    if (String.valueOf(options.get("--registry")).contains("@")) {
+      throw UserError.badInput(
+          "The registry's address holds a password, but every account can read a service's file: move it to basic.auth.user.info in the file of --command-config.");
+    }
     List<String> arguments = new ArrayList<>(List.of("host", name));
     options.forEach(
         (option, value) ->

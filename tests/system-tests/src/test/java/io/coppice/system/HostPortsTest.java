@@ -66,6 +66,20 @@ class HostPortsTest extends CoalitionStory {
     }
   }
 
+  @Test
+  void aServiceGetsNoPassword() {
+    CommandRun refused =
+        CommandRun.of(
+            "host",
+            address,
+            "--dir=" + operator.file("coalition"),
+            "--install-service",
+            "--bootstrap=kafka:9092",
+            "--registry=https://me:secret@registry");
+    assertThat(refused.exitCode()).isEqualTo(2);
+    assertThat(refused.err()).contains("holds a password").doesNotContain("secret");
+  }
+
   private static int statusOf(String address) {
     try {
       return get(address).statusCode();
