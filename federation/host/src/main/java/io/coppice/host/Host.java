@@ -176,6 +176,12 @@ public final class Host implements AutoCloseable {
                 .or(() -> coalition.testData(run.id()))
                 .map(path -> () -> run.readTestData(path, coalition.schema(run.id())));
     if (options.cluster().isEmpty()) {
+      if (coalition.hasUsedOtherCluster()) {
+        warnings.accept(
+            Diagnostic.warning(
+                "other-cluster",
+                "Last time, the log was in another Kafka cluster, and the built-in one lacks those runs. To continue them, start again with --bootstrap."));
+      }
       EmbeddedCluster broker =
           options.isTemporary()
               ? EmbeddedCluster.startProtected(directory, SIZING, coalition.ownerKey())

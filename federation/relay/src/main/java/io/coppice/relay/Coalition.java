@@ -35,10 +35,12 @@ public record Coalition(Path directory, URI address) {
   public static final int DEFAULT_PORT = 8443;
 
   private static final String ADDRESS = "address";
+  private static final String CLUSTER = "cluster.properties";
   private static final String MOVED = "moved.txt";
   private static final String TEST_DATA = "test-data";
   private static final String SCHEMAS = "test-schemas";
   private static final String UNPROTECTED = "unprotected.txt";
+  private static final String OWNER = "owner";
   private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
   private static final String EVALUATOR_HEAD =
@@ -136,7 +138,7 @@ public record Coalition(Path directory, URI address) {
    * The file may hold passwords.
    */
   public void writeCluster(ClusterConfig cluster) {
-    Path file = directory.resolve("cluster.properties");
+    Path file = directory.resolve(CLUSTER);
     Properties all = new Properties();
     all.putAll(cluster.clientProperties());
     all.putAll(cluster.registryProperties());
@@ -153,6 +155,13 @@ public record Coalition(Path directory, URI address) {
     } catch (IOException e) {
       throw UserError.failed(e, file + " cannot be written: " + e.getMessage() + ".");
     }
+  }
+
+  /** Whether the log was last in a cluster other than the host's built-in one. */
+  public boolean hasUsedOtherCluster() {
+    return text(directory.resolve(CLUSTER))
+        .filter(last -> !last.contains(OWNER + ".pem"))
+        .isPresent();
   }
 
   /**
@@ -233,7 +242,7 @@ public record Coalition(Path directory, URI address) {
 
   /** The PEM file with which Coppice reads and writes the log. The first call creates it. */
   public Path ownerKey() {
-    return logKey("owner");
+    return logKey(OWNER);
   }
 
   /** The PEM file with which tools on this machine may read the log. The first call creates it. */

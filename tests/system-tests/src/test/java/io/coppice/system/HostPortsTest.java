@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
 import io.coppice.console.common.LogOption;
+import io.coppice.relay.Coalition;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.FreePorts;
@@ -33,9 +34,14 @@ class HostPortsTest extends CoalitionStory {
   @Test
   void monitoringIsOpenButPageAndLogNeedTheDirectory() throws Exception {
     String monitoring = "http://127.0.0.1:" + FreePorts.next();
+    Files.writeString(
+        Files.createDirectory(operator.file("coalition")).resolve("cluster.properties"),
+        "bootstrap.servers=kafka:9092\n");
     Command host =
         operator.start("host", address, "--http-port=" + URI.create(monitoring).getPort());
     host.await("Ctrl-C ends it");
+    assertThat(host.output()).contains("Last time, the log was in another Kafka cluster");
+    assertThat(Coalition.in(operator.file("coalition")).hasUsedOtherCluster()).isFalse();
 
     Await.until("the host is ready", () -> statusOf(monitoring + "/health") == 200, host::output);
     assertThat(get(monitoring + "/health").body())
