@@ -6,13 +6,17 @@ import io.coppice.common.WholeFile;
 import io.coppice.schemas.ClusterConfig;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.acl.AccessControlEntry;
 import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.acl.AclOperation;
 import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.resource.PatternType;
@@ -34,6 +38,8 @@ record ReaderAccess(Path directory, Path key, int port) {
   private static final String FOR_LIBRDKAFKA = "reader.conf";
   private static final String PRINCIPAL = "User:CN=reader";
 
+  private static final Duration RULES_LIMIT = Duration.ofMinutes(1);
+
   /** All consumer groups of Coppice begin with this. */
   private static final String OWN_GROUPS = "coppice";
 
@@ -50,26 +56,39 @@ record ReaderAccess(Path directory, Path key, int port) {
         .forEach((name, value) -> settings.put("listener.name.readers." + name, value));
   }
 
-  /** Lets the reader read the log's topics, and keep its offsets in consumer groups of its own. */
+  /**
+   * Lets the reader read the log's topics, and keep its offsets in consumer groups of its own. It
+   * returns once the broker enforces these rights.
+   */
   void grantRights(ClusterConfig owner) {
     var topics = new ResourcePattern(ResourceType.TOPIC, owner.topicPrefix(), PatternType.PREFIXED);
     var groups =
         new ResourcePattern(
             ResourceType.GROUP, ResourcePattern.WILDCARD_RESOURCE, PatternType.LITERAL);
     var ownGroups = new ResourcePattern(ResourceType.GROUP, OWN_GROUPS, PatternType.PREFIXED);
+    List<AclBinding> rules =
+        List.of(
+            rule(ownGroups, AclOperation.ALL, AclPermissionType.DENY),
+            rule(groups, AclOperation.READ, AclPermissionType.ALLOW),
+            rule(topics, AclOperation.READ, AclPermissionType.ALLOW),
+            rule(topics, AclOperation.DESCRIBE_CONFIGS, AclPermissionType.ALLOW));
     try (Admin admin = Admin.create(owner.kafka())) {
-      admin
-          .createAcls(
-              List.of(
-                  rule(topics, AclOperation.READ, AclPermissionType.ALLOW),
-                  rule(topics, AclOperation.DESCRIBE_CONFIGS, AclPermissionType.ALLOW),
-                  rule(groups, AclOperation.READ, AclPermissionType.ALLOW),
-                  rule(ownGroups, AclOperation.ALL, AclPermissionType.DENY)))
-          .all()
-          .toCompletionStage()
-          .toCompletableFuture()
-          .join();
+      await(admin.createAcls(rules).all());
+      // The controller has answered, but the broker learns of the rules a moment later.
+      long start = System.nanoTime();
+      while (!await(admin.describeAcls(AclBindingFilter.ANY).values()).containsAll(rules)) {
+        if (System.nanoTime() - start > RULES_LIMIT.toNanos()) {
+          throw new EmbeddedClusterException(
+              "The broker in %s has not applied the readers' rights within %d s: start it again.",
+              directory, RULES_LIMIT.toSeconds());
+        }
+        LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
+      }
     }
+  }
+
+  private static <T> T await(KafkaFuture<T> answer) {
+    return answer.toCompletionStage().toCompletableFuture().join();
   }
 
   private static AclBinding rule(
