@@ -58,7 +58,7 @@ import javax.net.ssl.SSLParameters;
  *
  * CPU time is limited by a leaky bucket: everything that a client does has a price, which moves its
  * "due" time forward, and its next read or request waits until then. So a flood slows down only its
- * sender. Closing a connection is always safe, because clients retry every request.
+ * sender. Partners pay less while the relay has SpareTime, but never for handshakes or for repeating a write. Closing a connection is always safe, because clients retry every request.
  */
 final class ClientThrottle implements NettyServerCustomizer {
 
@@ -119,8 +119,9 @@ final class ClientThrottle implements NettyServerCustomizer {
   private static final String MALFORMED =
       "This is a Coppice relay: it takes requests of partners, with at most 8 kB of headers.";
 
-  private static final class Client {
+  private final class Client {
     private final Set<Connection> pool;
+    private final SpareTime.Account usage = spareTime.new Account();
     private int connections;
     private long bytes;
     private volatile long due = System.nanoTime() - SLACK;
@@ -134,6 +135,7 @@ final class ClientThrottle implements NettyServerCustomizer {
     }
   }
 
+  private final SpareTime spareTime = new SpareTime(SLACK, System.nanoTime());
   private final Sessions sessions;
   private final Optional<SSLContext> tls;
   private final Path spools;
@@ -245,7 +247,7 @@ final class ClientThrottle implements NettyServerCustomizer {
         long start = THREADS.getCurrentThreadCpuTime();
         context.fireChannelRead(encrypted);
         // The first reads after a start load classes, which is not the client's fault.
-        pay(Math.min(5 * (THREADS.getCurrentThreadCpuTime() - start), SLACK / 10));
+        payForTransfer(Math.min(5 * (THREADS.getCurrentThreadCpuTime() - start), SLACK / 10));
       }
     }
 
@@ -293,8 +295,9 @@ final class ClientThrottle implements NettyServerCustomizer {
       } else if (client.pool == strangers) {
         pay(isPost ? SIGNATURE : TURN);
       } else {
-        long price = head.headers().contains(RelayClient.REPEATED_HEADER) && isPost ? SEARCH : TURN;
-        pay(price + (wasStranger ? takeOverHandshake() : 0));
+        boolean searches = head.headers().contains(RelayClient.REPEATED_HEADER) && isPost;
+        pay((searches ? SEARCH - TURN : 0) + (wasStranger ? takeOverHandshake() : 0));
+        payForTransfer(TURN);
       }
       return REQUEST.matcher(head.method() + " " + head.uri()).matches();
     }
@@ -327,7 +330,7 @@ final class ClientThrottle implements NettyServerCustomizer {
         context.close();
         return;
       }
-      pay(length * UPLOAD);
+      payForTransfer(length * UPLOAD);
       received += length;
       try {
         if (isUpload && upload == null && failure == null) {
@@ -410,6 +413,16 @@ final class ClientThrottle implements NettyServerCustomizer {
       }
     }
 
+    /** Like {@link #pay}, for work that may use the relay's spare time. */
+    private void payForTransfer(long nanos) {
+      synchronized (ClientThrottle.this) {
+        pay(
+            client.pool == strangers
+                ? nanos
+                : CORES * client.usage.charge(nanos / CORES, System.nanoTime()));
+      }
+    }
+
     /** Reserves memory until the answer is sent. Returns false if the client has used its share. */
     private boolean hold(long more) {
       synchronized (ClientThrottle.this) {
@@ -419,17 +432,17 @@ final class ClientThrottle implements NettyServerCustomizer {
           client.bytes += more;
           bytes += more;
         }
-        pay(more * BYTE); // a refused answer has cost work, too
+        payForTransfer(more * BYTE); // a refused answer has cost work, too
         return fits;
       }
     }
 
     /** Charges for bytes of the log that were read. */
     void scanned(long more) {
-      pay(more * SCAN);
+      payForTransfer(more * SCAN);
     }
 
-    /** Charges for reading a stored upload again, at the same price as for sending it. */
+    /** Charges for reading a stored upload again, at the full price for sending it. */
     void reread(long more) {
       pay(more * (BYTE + UPLOAD));
     }
