@@ -22,8 +22,9 @@ public final class Receipt {
   private Receipt() {}
 
   /**
-   * Returns the keeper that must recompute an aggregate. The shards rotate, so that all keepers
-   * download about as much, even if there are fewer shards than keepers.
+   * Returns the keeper that must recompute an aggregate. Each keeper gets neighbouring shards, so
+   * that the relay need not read all updates for each of them. The shares rotate, so that all
+   * keepers download about as much, even if there are fewer shards than keepers.
    *
    * @param closed a round of a private run that was not dropped
    */
@@ -31,7 +32,9 @@ public final class Receipt {
     int number =
         shard.getShard() + (shard.getKind() == ShardKind.DELTA ? 0 : closed.getDeltaShards());
     List<Unblinding> keepers = closed.getUnblindings();
-    return keepers.get((number + closed.getRound()) % keepers.size()).getKeeper();
+    int shards = closed.getDeltaShards() + closed.getImportanceShards();
+    int share = (int) ((long) number * keepers.size() / shards);
+    return keepers.get((share + closed.getRound()) % keepers.size()).getKeeper();
   }
 
   /**
