@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
@@ -96,10 +97,14 @@ public final class SharedLedger {
     if (!fetching.tryLock(0, TimeUnit.SECONDS)) {
       return known.read(from, atMost);
     }
+    boolean hasNews = false;
     try {
       if (known == tail) {
         upstream = upstream == null ? transport.followingSource() : upstream;
-        known.add(upstream.fetch(known.next(), atMost));
+        Map<Place, Long> asked = known.next();
+        Fetched fetched = upstream.fetch(asked, atMost);
+        known.add(fetched);
+        hasNews = !fetched.next().equals(asked);
       }
     } catch (RuntimeException e) {
       disconnect(); // a source that has failed may be in any state
@@ -109,6 +114,9 @@ public final class SharedLedger {
       throw e;
     } finally {
       fetching.unlock();
+    }
+    if (hasNews) {
+      transport.arrivals().ifPresent(Arrivals::signal);
     }
     return known.read(from, Duration.ZERO);
   }
@@ -159,20 +167,31 @@ public final class SharedLedger {
       Map<Place, Long> shared = new HashMap<>();
       Map<Place, Long> others = new HashMap<>();
       from.forEach((at, offset) -> (TOPICS.contains(at.topic()) ? shared : others).put(at, offset));
-      Duration turn = others.isEmpty() ? Collections.min(List.of(atMost, TURN)) : Duration.ZERO;
-      Optional<Fetched> held = shared.isEmpty() ? Optional.empty() : read(known, shared, turn);
+      Optional<CountDownLatch> arrival = transport.arrivals().map(Arrivals::next);
+      Duration turn = Collections.min(List.of(atMost, TURN));
+      Optional<Fetched> held =
+          shared.isEmpty()
+              ? Optional.empty()
+              : read(known, shared, others.isEmpty() ? turn : Duration.ZERO);
       if (held.isEmpty() || others.isEmpty()) {
         return held.orElseGet(() -> own.fetch(from, atMost));
       }
       boolean hasNews = !held.get().next().equals(shared);
-      Duration wait = hasNews ? Duration.ZERO : Collections.min(List.of(atMost, pause()));
-      return held.get().plus(own.fetch(others, wait));
+      Duration wait =
+          hasNews || arrival.isPresent()
+              ? Duration.ZERO
+              : Collections.min(List.of(atMost, pause()));
+      Fetched both = held.get().plus(own.fetch(others, wait));
+      if (arrival.isPresent() && both.next().equals(from)) {
+        var _ = arrival.get().await(turn.toNanos(), TimeUnit.NANOSECONDS);
+      }
+      return both;
     }
 
     /**
      * How long to wait on the reader's own source before checking the shared records again. A
-     * reader cannot wait for both at once. The pause grows in long rounds, where a delay matters
-     * less than CPU time.
+     * reader with Kafka's own client cannot wait for both at once. The pause grows in long rounds,
+     * where a delay matters less than CPU time.
      */
     private Duration pause() {
       return Duration.ofMillis(Math.clamp((System.nanoTime() - lastNews) / 25_000_000, 10, 200));

@@ -39,6 +39,14 @@ public interface Transport {
   }
 
   /**
+   * Signals each answer that a source has received in the background. Empty if sources receive only
+   * during a fetch.
+   */
+  default Optional<Arrivals> arrivals() {
+    return Optional.empty();
+  }
+
+  /**
    * Opens a transactional writer.
    *
    * @param id the transactional id, which must be the same after a restart. A new sink with this id

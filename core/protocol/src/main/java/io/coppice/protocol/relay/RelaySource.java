@@ -1,5 +1,6 @@
 package io.coppice.protocol.relay;
 
+import io.coppice.protocol.log.Arrivals;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.RecordSource;
@@ -129,8 +130,15 @@ final class RelaySource implements RecordSource {
     if (open == null || !from.equals(asked)) {
       cancel();
       asked = from;
-      open = new FutureTask<>(request);
-      Thread.ofVirtual().name("relay-poll").start(open);
+      FutureTask<Fetched> poll = new FutureTask<>(request);
+      open = poll;
+      Thread.ofVirtual()
+          .name("relay-poll")
+          .start(
+              () -> {
+                poll.run();
+                relay.arrivals().ifPresent(Arrivals::signal);
+              });
     }
     try {
       Fetched fetched = open.get(atMost.toMillis(), TimeUnit.MILLISECONDS);

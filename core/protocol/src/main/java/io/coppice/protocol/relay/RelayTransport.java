@@ -2,6 +2,7 @@ package io.coppice.protocol.relay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.protocol.log.Arrivals;
 import io.coppice.protocol.log.Place;
 import io.coppice.protocol.log.Progress;
 import io.coppice.protocol.log.RecordSink;
@@ -44,6 +45,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   /** Idle readers wait on this latch, which opens when {@link #awaitNews} returns. */
   private volatile CountDownLatch calm = new CountDownLatch(0);
 
+  private final Arrivals arrivals = new Arrivals();
   private final AtomicLong news = new AtomicLong();
   private volatile String seen = "nothing";
 
@@ -200,6 +202,11 @@ public final class RelayTransport implements Transport, SchemaRegistry {
   @Override
   public RecordSource source(String runId) {
     return new RelaySource(this, Optional.of(runId));
+  }
+
+  @Override
+  public Optional<Arrivals> arrivals() {
+    return Optional.of(arrivals);
   }
 
   /**
