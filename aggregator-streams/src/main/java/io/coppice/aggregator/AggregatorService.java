@@ -224,6 +224,7 @@ public final class AggregatorService implements Service {
     // A broker that still ends the last transaction refuses the first batch of the next one.
     // Batches sent after it would be out of order, and the broker logs a stack trace for each.
     settings.put(ProducerConfig.MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION, 1);
+    settings.put(ProducerConfig.RETRY_BACKOFF_MS_CONFIG, ClusterConfig.FIRST_RETRY_MILLIS);
     if (config.instanceId().isEmpty()) { // static members keep the default, to allow a restart
       settings.put(
           ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG, Math.toIntExact(SESSION_TIMEOUT.toMillis()));

@@ -42,6 +42,9 @@ public record ClusterConfig(
 
   private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
+  /** A producer's pause before a retry, which is usual right after a commit. */
+  public static final int FIRST_RETRY_MILLIS = 10;
+
   private static final String FETCH_WAIT = "fetch.max.wait.ms";
 
   public ClusterConfig {
@@ -155,6 +158,7 @@ public record ClusterConfig(
     settings.putIfAbsent("max.request.size", Topic.MAX_RECORD_BYTES);
     settings.putIfAbsent("send.buffer.bytes", SYSTEM_BUFFER);
     settings.putIfAbsent("batch.size", BATCH_BYTES);
+    settings.putIfAbsent("retry.backoff.ms", FIRST_RETRY_MILLIS);
     settings.putIfAbsent("linger.ms", 1000); // a commit sends what is left: fewer requests
     return settings;
   }
