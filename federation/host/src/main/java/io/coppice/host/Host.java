@@ -11,6 +11,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
@@ -47,7 +48,7 @@ public final class Host implements AutoCloseable {
 
   public static final String PAGE_FILE = "page.txt";
 
-  /** One process reads all partitions, so more of them would only slow down transactions. */
+  /** Four partitions let added aggregators share the work. More would slow down transactions. */
   private static final Sizing SIZING = new Sizing(4, 1, Optional.empty());
 
   /** A fault that returns within this time is not news. */
@@ -79,6 +80,7 @@ public final class Host implements AutoCloseable {
 
   private final Coalition coalition;
   private final HostServices services;
+  private final SharedReader reader;
   private final RelayServer relay;
   private final Set<Rollback> known;
   private final List<Diagnostic> warnings;
@@ -90,6 +92,7 @@ public final class Host implements AutoCloseable {
   private Host(
       Coalition coalition,
       HostServices services,
+      SharedReader reader,
       int port,
       List<Diagnostic> warnings,
       MeterRegistry meters)
@@ -98,6 +101,7 @@ public final class Host implements AutoCloseable {
     this.coalition = coalition;
     this.report = new HostReport(coalition.directory());
     this.services = services;
+    this.reader = reader;
     this.known = new HashSet<>(rollbacks());
     this.relay =
         new RelayServer(
@@ -132,13 +136,16 @@ public final class Host implements AutoCloseable {
     MeterRegistry meters =
         options.monitoring().map(HealthServer::meters).orElseGet(SimpleMeterRegistry::new);
     HostServices services = startServices(coalition, options, meters, warnings::add);
+    SharedReader reader = null;
     try {
+      reader = new SharedReader(services.log().cluster()); // for relay, page and pruning service
       coalition.writeCluster(services.log().cluster());
       int port = options.port().orElse(coalition.address().getPort());
-      Host host = new Host(coalition, services, port, warnings, meters);
+      Host host = new Host(coalition, services, reader, port, warnings, meters);
       options.monitoring().ifPresent(host::show);
       return host;
     } catch (IOException | RuntimeException e) {
+      Failures.closeQuietly(reader, "the shared reader");
       services.close();
       throw e;
     }
@@ -274,6 +281,7 @@ public final class Host implements AutoCloseable {
 
   private void closeServices() {
     Failures.closeQuietly(relay, "the relay");
+    Failures.closeQuietly(reader, "the shared reader");
     services.close();
   }
 }
