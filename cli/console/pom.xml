@@ -137,6 +137,7 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
+              <excludeArtifactIds>bcprov-jdk18on</excludeArtifactIds>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
             </configuration>
           </execution>
@@ -155,6 +156,13 @@
             </goals>
             <configuration>
               <target>
+                <!-- Without its signature, which Java would check in each process. Java cannot archive signed classes. -->
+                <jar destfile="${project.build.directory}/lib/bcprov-jdk18on-${bouncycastle.version}.jar">
+                  <zipfileset src="${org.bouncycastle:bcprov-jdk18on:jar}" excludes="META-INF/*.SF META-INF/*.RSA META-INF/*.MF"/>
+                  <manifest>
+                    <attribute name="Multi-Release" value="true"/>
+                  </manifest>
+                </jar>
                 <touch file="${project.build.directory}/lib/.built"
                        datetime="${maven.build.timestamp}" pattern="${maven.build.timestamp.format}"/>
               </target>
