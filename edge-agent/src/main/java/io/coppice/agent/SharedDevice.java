@@ -10,6 +10,7 @@ import io.coppice.run.Device;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
+import io.coppice.service.HeapGuard;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -86,7 +87,19 @@ public final class SharedDevice implements Device {
    * garbage collection whenever the heap has clearly grown, so call it only once.
    */
   public static SharedDevice forOneAgent() {
-    RunMemory.keepHeapNear(Runtime.getRuntime().totalMemory());
+    return forOneAgent(12); // with less, a small heap would be collected in every round
+  }
+
+  /**
+   * Like {@link #forOneAgent()}, but collects less often. Beside a script with PyTorch, some more
+   * megabytes matter less than a full collection in every round.
+   */
+  public static SharedDevice forOneScript() {
+    return forOneAgent(48);
+  }
+
+  private static SharedDevice forOneAgent(long growthMegabytes) {
+    HeapGuard.start(growthMegabytes);
     return new SharedDevice(1, RunMemory::freeHeap);
   }
 

@@ -15,6 +15,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.service.ClusterOptions;
 import io.coppice.service.HealthOptions;
 import io.coppice.service.HealthServer;
+import io.coppice.service.HeapGuard;
 import io.coppice.service.HostReport;
 import io.coppice.service.StopSignal;
 import java.io.IOException;
@@ -129,6 +130,9 @@ final class HostCommand extends Subcommand {
     try (StopSignal stop = new StopSignal();
         HealthServer health = monitoring.open(HealthOptions.Defaults.LOCAL);
         Host host = Host.start(coalition, options(test, health))) {
+      if (HeapGuard.ownsProcess()) {
+        HeapGuard.start(/* megabytes= */ 128);
+      }
       host.warnings().forEach(out::println);
       host.checkHealth().forEach(out::println);
       String page = host.startPage();

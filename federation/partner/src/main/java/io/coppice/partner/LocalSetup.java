@@ -9,6 +9,7 @@ import io.coppice.data.Dataset;
 import io.coppice.engine.WarmUp;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerWorkload;
+import io.coppice.service.HeapGuard;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -35,10 +36,17 @@ record LocalSetup(
         home,
         owner,
         new ConsentPolicy(home, allowsOpenRuns, owner),
-        ownsProcess() ? SharedDevice.forOneAgent() : new SharedDevice(1),
+        newDevice(trainer.isPresent()),
         trainer.map(custom -> new TrainerWorkload(custom, home, owner)),
         Optional.empty(),
         Optional.empty());
+  }
+
+  private static SharedDevice newDevice(boolean hasTrainer) {
+    if (!HeapGuard.ownsProcess()) {
+      return new SharedDevice(1);
+    }
+    return hasTrainer ? SharedDevice.forOneScript() : SharedDevice.forOneAgent();
   }
 
   /**
@@ -79,13 +87,9 @@ record LocalSetup(
     return new LocalSetup(home, owner, consent, device, trainer, Optional.of(data), export);
   }
 
-  private static boolean ownsProcess() {
-    return System.getProperty("coppice.launcher") != null;
-  }
-
   private void warmUp(Dataset data) {
     boolean forImages = data.height() * data.width() > 1; // time series use convolutions, too
-    if (ownsProcess()) {
+    if (HeapGuard.ownsProcess()) {
       device.warmUp(forImages);
     } else {
       WarmUp.ahead(forImages); // does not switch the kernels that the host program is using
