@@ -40,8 +40,10 @@ def measure(trial, coppice, table):
     run.wait_for(rf"^round {trial.rounds - 1}\b")
     later = requests() - early
     print("requests after round", WARM_ROUND, dict(later.most_common()))
+    warm, end = (run.printed(rf"^round {number}\b")[0][0] for number in (WARM_ROUND, trial.rounds - 1))
     figures = {
         "seconds until round 0 is printed": run.printed(r"^round 0\b")[0][0],
+        "milliseconds per round": 1000 * (end - warm) / (trial.rounds - 1 - WARM_ROUND),
         "requests to Kafka per round": later.total() / (trial.rounds - 1 - WARM_ROUND),
     }
     for stage, pattern in ("have a model", r"is now the \w+ model"), ("have compared it", "Against alone"):

@@ -82,9 +82,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <!-- Partners collect garbage to keep their own process small; here that would halt all tests.
-               The list of classes is for cli/console/archive-classes. -->
-          <argLine>${test.jvm.args} ${test.jvm.compiler} -Xms2g -XX:+DisableExplicitGC -XX:DumpLoadedClassList=target/loaded-classes.txt</argLine>
+          <!-- Partners collect garbage to keep their own process small; here that would halt all tests. -->
+          <argLine>${test.jvm.args} ${test.jvm.compiler} -Xms2g -XX:+DisableExplicitGC</argLine>
           <additionalClasspathElements combine.children="append">
             <additionalClasspathElement>${maven.multiModuleProjectDirectory}/federation/embedded/target/confluent-serde</additionalClasspathElement>
           </additionalClasspathElements>

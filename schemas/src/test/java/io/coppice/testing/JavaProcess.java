@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -44,8 +45,7 @@ public final class JavaProcess implements AutoCloseable {
           "-Dorg.bytedeco.javacpp.maxbytes=0",
           "-Dorg.bytedeco.javacpp.maxphysicalbytes=0");
 
-  /** Halves the time of a start, once cli/console/archive-classes has written it. */
-  private static final Path CLASS_ARCHIVE = Repository.file("cli/console/target/lib/classes.jsa");
+  private static final Path LIB = Repository.file("cli/console/target/lib");
 
   private static final int SHOWN_CHARACTERS = 6000;
 
@@ -287,7 +287,8 @@ public final class JavaProcess implements AutoCloseable {
     boolean isInJar =
         main.getProtectionDomain().getCodeSource().getLocation().getPath().endsWith(".jar")
             && jvmArguments.stream().noneMatch(argument -> argument.startsWith("-javaagent"));
-    if (!isInJar || !Files.exists(CLASS_ARCHIVE)) {
+    Optional<File> archive = classArchive();
+    if (!isInJar || archive.isEmpty()) {
       return List.of("-cp", classPath(isInJar ? ".*\\.jar" : ".*"));
     }
     // The archive fits only if the class path starts like the launcher's.
@@ -295,15 +296,23 @@ public final class JavaProcess implements AutoCloseable {
         String.join(
             File.pathSeparator,
             classPath(".*/target/coppice-console-[^/]*\\.jar"),
-            CLASS_ARCHIVE.resolveSibling("*").toString(),
+            LIB.resolve("*").toString(),
             classPath(".*-tests\\.jar"));
     return List.of(
-        "-XX:SharedArchiveFile=" + CLASS_ARCHIVE,
+        "-XX:SharedArchiveFile=" + archive.get(),
         "-XX:+UnlockDiagnosticVMOptions",
         "-XX:ArchiveRelocationMode=0",
         "-Xlog:disable",
         "-cp",
         jars);
+  }
+
+  /** Halves the time of a start, once the launcher has written it. */
+  private static Optional<File> classArchive() {
+    return Stream.ofNullable(LIB.resolve("class-archives").toFile().listFiles())
+        .flatMap(Stream::of)
+        .filter(file -> file.getName().matches("plain-\\d+\\.jsa"))
+        .findFirst();
   }
 
   /** The entries of the test's own class path that match. */

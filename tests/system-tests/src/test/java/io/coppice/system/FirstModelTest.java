@@ -34,10 +34,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * The shortest story: three partners train in a private run, and get its model. It also loads the
- * classes for cli/console/archive-classes.
- */
+/** The shortest story: three partners train in a private run, and get its model. */
 @Tag("slow")
 class FirstModelTest extends CoalitionStory {
 
