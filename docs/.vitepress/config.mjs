@@ -12,6 +12,7 @@ const navigation = {
     '2. Your own data': 'docs/data.md',
     '3. Train with others': 'docs/coalitions.md',
     'How Coppice works': 'docs/how-it-works.md',
+    'All guides': 'docs/README.md',
   },
   'Guides: train': {
     'Improve a model': 'docs/improve.md',
