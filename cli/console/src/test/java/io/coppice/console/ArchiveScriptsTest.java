@@ -150,10 +150,12 @@ class ArchiveScriptsTest {
   }
 
   @Test
-  void partnersAndThoseWhoSayNoUseNone() throws Exception {
+  void partnersSmallHeapsAndThoseWhoSayNoUseNone() throws Exception {
     run("touch go; " + WAIT + HOST);
 
     assertThat(run("'my coppice/coppice' join")).doesNotContain(USED);
+    assertThat(run("COPPICE_JAVA_OPTS=-Xmx160m " + HOST)).doesNotContain(USED, "-Xms192m");
+    assertThat(run("COPPICE_JAVA_OPTS=-Xmx8g " + HOST)).contains(USED, "-Xms192m");
     assertThat(run("COPPICE_CLASS_ARCHIVES=no " + HOST)).doesNotContain(USED);
   }
 }
