@@ -5,9 +5,7 @@ import static io.coppice.common.Numbers.floats;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.DoubleUnaryOperator;
 import java.util.stream.IntStream;
 
@@ -34,34 +32,44 @@ public final class Microaggregation {
   }
 
   private Microaggregation(float[] values, long[] persons, Bounds bounds) {
-    TreeMap<Float, Set<Long>> people = new TreeMap<>();
-    for (int i = 0; i < values.length; i++) {
-      Set<Long> found = people.computeIfAbsent(bounds.clamp(values[i]) + 0f, _ -> new HashSet<>());
-      if (found.size() < RareValueSuppression.MIN_PEOPLE) {
-        found.add(persons[i]);
-      }
-    }
-    float[] highest = new float[people.size()];
-    float[] shared = new float[people.size()];
+    // Sorts indexes by value in one array, because a column of a series has millions of values.
+    long[] sorted = new long[values.length];
+    Arrays.setAll(sorted, i -> (long) sortable(bounds.clamp(values[i]) + 0f) << 32 | i);
+    Arrays.sort(sorted);
+    float[] highest = new float[values.length / RareValueSuppression.MIN_PEOPLE];
+    float[] shared = new float[highest.length];
     int groups = 0;
     Set<Long> group = new HashSet<>();
     DoubleSummaryStatistics own = new DoubleSummaryStatistics();
     // People above the last complete group join it, but do not change its value.
-    for (Map.Entry<Float, Set<Long>> value : people.entrySet()) {
-      group.addAll(value.getValue());
-      own.accept(value.getKey());
+    for (int start = 0, end = 0; start < sorted.length; start = end) {
+      float value = bounds.clamp(values[(int) sorted[start]]) + 0f;
+      Set<Long> people = new HashSet<>();
+      for (; end < sorted.length && sorted[end] >> 32 == sorted[start] >> 32; end++) {
+        if (people.size() < RareValueSuppression.MIN_PEOPLE) {
+          people.add(persons[(int) sorted[end]]);
+        }
+      }
+      group.addAll(people);
+      own.accept(value);
       if (group.size() >= RareValueSuppression.MIN_PEOPLE) {
         // A value that five people share stays exact, because the group's mean would reveal the
         // rarer values that were merged with it.
-        boolean isFrequent = value.getValue().size() == RareValueSuppression.MIN_PEOPLE;
-        highest[groups] = value.getKey();
-        shared[groups++] = isFrequent ? value.getKey() : (float) own.getAverage();
+        boolean isFrequent = people.size() == RareValueSuppression.MIN_PEOPLE;
+        highest[groups] = value;
+        shared[groups++] = isFrequent ? value : (float) own.getAverage();
         group.clear();
         own = new DoubleSummaryStatistics();
       }
     }
     this.ends = Arrays.copyOf(highest, groups);
     this.levels = Arrays.copyOf(shared, groups);
+  }
+
+  /** An integer that sorts like the float. */
+  private static int sortable(float value) {
+    int bits = Float.floatToIntBits(value);
+    return bits < 0 ? bits ^ Integer.MAX_VALUE : bits;
   }
 
   /**

@@ -29,6 +29,9 @@ import java.util.stream.Stream;
  *  choice of scaling or imputation cannot bypass them. They never reject the data, because that
  *  would reveal that a count is below five.
  *
+ *  For people, each place of a window counts separately, because a dense layer has weights for each
+ *  place. That erases short peaks, so under 'people: none' a column's places count together.
+ *
  *  Differential privacy must not use these rules. Adding a fifth person would change the records of
  *  four others, which breaks the sensitivity bound.
  */
@@ -79,6 +82,7 @@ public final class RareValueSuppression {
     return clamped(
         merged.noting(notes.list()),
         persons,
+        data.grouping().describesNoPeople() ? data.width() : 1,
         bounds -> bounds,
         "were clipped for privacy, because fewer than five %s have such high or low values"
             .formatted(counted(data)));
@@ -107,7 +111,8 @@ public final class RareValueSuppression {
   static Dataset clipOutliers(Dataset data, UnaryOperator<Bounds> limits) {
     return data.kind() == DataKind.IMAGES || data.size() < RareValueSuppression.MIN_COUNTED
         ? data
-        : clamped(data, data.sources(), limits, "are outliers, so they are clipped for training");
+        : clamped(
+            data, data.sources(), 1, limits, "are outliers, so they are clipped for training");
   }
 
   /**
@@ -211,21 +216,24 @@ public final class RareValueSuppression {
    * and a run's definition cannot scale single ones.
    *
    * @param persons the person id of each sample
+   * @param places how many successive inputs share their bounds
    * @param limits derives the clipping range from {@link Bounds#of}
    */
   private static Dataset clamped(
-      Dataset data, long[] persons, UnaryOperator<Bounds> limits, String note) {
+      Dataset data, long[] persons, int places, UnaryOperator<Bounds> limits, String note) {
     int inputs = data.samples().areImages() ? 0 : data.sampleSize();
     float[] values = new float[inputs + 1]; // the last one is the target
     List<Bounds.Finder> finders = Stream.generate(Bounds.Finder::new).limit(values.length).toList();
     for (int i = 0; i < data.size(); i++) {
       read(data, i, values);
       for (int v = 0; v < values.length; v++) {
-        finders.get(v).add(persons[i], values[v]);
+        finders.get(v / places).add(persons[i], values[v]);
       }
     }
     List<Bounds> bounds =
-        finders.stream().map(finder -> finder.find().map(limits).orElse(Bounds.NONE)).toList();
+        IntStream.range(0, values.length)
+            .mapToObj(v -> finders.get(v / places).find().map(limits).orElse(Bounds.NONE))
+            .toList();
     long changed = 0;
     for (int i = 0; i < data.size(); i++) {
       read(data, i, values);

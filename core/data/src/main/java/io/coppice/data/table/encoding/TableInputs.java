@@ -7,11 +7,13 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Bounds;
 import io.coppice.data.Feature;
 import io.coppice.data.Microaggregation;
+import io.coppice.data.Moments;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Samples;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.Column;
+import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.MappingAdvice;
@@ -48,6 +50,9 @@ public record TableInputs(
     int[] starts,
     int length)
     implements Samples {
+
+  /** A peak is this many standard deviations away from its column's mean. */
+  private static final int PEAK = 5;
 
   /**
    * Finds the run's columns in a table.
@@ -108,12 +113,18 @@ public record TableInputs(
               category.name());
         }
         long changed = 0;
-        for (int i = 0; i < length; i++) {
-          int[] found = inputsOf(samples, f, i);
-          int[] moves = moves(found, mayName ? new long[found.length] : persons, category.inputs());
-          merged
-              .get(f)
-              .add(Arrays.stream(inputs.get(f).get(i)).map(input -> moves[input]).toArray());
+        for (int i = 0; i < length; i += places()) {
+          OwnedRows owned = rowsAt(i, samples, persons);
+          int[] known = inputs.get(f).get(i);
+          int[] found =
+              Arrays.stream(owned.rows())
+                  .map(columns.get(f)::word)
+                  .map(word -> known[word])
+                  .toArray();
+          int[] moves =
+              moves(found, mayName ? new long[found.length] : owned.persons(), category.inputs());
+          int[] moved = Arrays.stream(known).map(input -> moves[input]).toArray();
+          merged.get(f).addAll(Collections.nCopies(places(), moved));
           changed += Arrays.stream(found).filter(input -> moves[input] != input).count();
         }
         if (changed > 0) {
@@ -127,9 +138,56 @@ public record TableInputs(
     }
     notes.addIf(
         wanted.stream().anyMatch(Feature.Number.class::isInstance),
-        "For privacy, numbers are rounded to values that at least five %s share.",
-        counted);
+        "For privacy, numbers are rounded to values that at least five %s share%s.",
+        counted,
+        places() < length ? " at the same place of a window" : "");
+    for (int f = 0; f < wanted.size() && places() < length; f++) {
+      if (wanted.get(f) instanceof Feature.Number) {
+        noteCutPeaks(columns.get(f), samples, persons, notes);
+      }
+    }
     return rounded(merged, samples, persons);
+  }
+
+  /** How many places of a window count together; {@link RareValueSuppression} says why. */
+  private int places() {
+    return table.options().people().isPresent() ? length : 1;
+  }
+
+  /** The rows whose values count together with those at this place of a window. */
+  private OwnedRows rowsAt(int place, int[] samples, long[] persons) {
+    return places() > 1
+        ? OwnedRows.of(starts, length, samples, persons)
+        : new OwnedRows(Arrays.stream(samples).map(s -> starts[s] + place).toArray(), persons);
+  }
+
+  /** Warns if several peaks or dips of a column lose over a third of their height. */
+  private void noteCutPeaks(Column column, int[] samples, long[] persons, Notes notes) {
+    double[] numbers = column.numbers(OwnedRows.of(starts, length, samples, persons).rows());
+    if (numbers.length == 0) {
+      return;
+    }
+    Moments usual = Moments.of(numbers);
+    double mean = usual.mean();
+    double least = PEAK * usual.deviation();
+    BitSet cut = new BitSet();
+    for (int i = 0; i < length; i++) {
+      int[] rows = rowsAt(i, samples, persons).rows();
+      Bounds kept = Bounds.of(s -> column.number(rows[s]), persons).orElse(Bounds.NONE);
+      for (int row : rows) {
+        float cell = column.number(row);
+        double height = Math.abs(cell - mean);
+        if (height > least && 3 * Math.max(cell - kept.high(), kept.low() - cell) > height) {
+          cut.set(row);
+        }
+      }
+    }
+    if (cut.cardinality() >= RareValueSuppression.MIN_PEOPLE) {
+      notes.warnItem(
+          "clipped-peaks",
+          "For privacy, short peaks and dips are cut off, so the model may miss them: %s. If the rows describe no people, add 'people: none' to data.yaml. Otherwise add a column with the rolling maximum or minimum over a window's length.",
+          column.name() + " (" + Figures.count(cut.cardinality(), "row") + ")");
+    }
   }
 
   /**
@@ -139,18 +197,22 @@ public record TableInputs(
   private Samples rounded(List<List<int[]>> words, int[] samples, long[] persons) {
     Map<Integer, Microaggregation> levels = new HashMap<>();
     Map<Integer, DoubleUnaryOperator> cells = new HashMap<>();
-    float[] values = new float[samples.length];
     int position = 0;
     for (int f = 0; f < wanted.size(); f++) {
-      for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i++) {
-        for (int s = 0; s < samples.length; s++) {
-          float cell = columns.get(f).number(starts[samples[s]] + i);
-          values[s] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
+      for (int i = 0; i < length && wanted.get(f) instanceof Feature.Number number; i += places()) {
+        OwnedRows owned = rowsAt(i, samples, persons);
+        float[] values = new float[owned.rows().length];
+        for (int r = 0; r < values.length; r++) {
+          float cell = columns.get(f).number(owned.rows()[r]);
+          values[r] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
         }
+        IntStream shared = IntStream.range(position + i, position + i + places());
         if (roundsCells(number)) {
-          cells.put(position + i, rounding(number, values, persons));
+          DoubleUnaryOperator round = rounding(number, values, owned.persons());
+          shared.forEach(input -> cells.put(input, round));
         } else {
-          levels.put(position + i, new Microaggregation(values, persons));
+          Microaggregation grid = new Microaggregation(values, owned.persons());
+          shared.forEach(input -> levels.put(input, grid));
         }
       }
       position += wanted.get(f).inputs() * length;
@@ -240,10 +302,6 @@ public record TableInputs(
    */
   private static boolean roundsCells(Feature.Number number) {
     return number.ramps().isPresent() || !number.gaps().isEmpty();
-  }
-
-  private int[] inputsOf(int[] samples, int feature, int row) {
-    return Arrays.stream(samples).map(sample -> input(sample, feature, row)).toArray();
   }
 
   /** The one-hot index of a categorical feature, in one row of a sample's window. */

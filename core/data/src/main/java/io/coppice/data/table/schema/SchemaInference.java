@@ -8,18 +8,21 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
+import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Target;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
 import io.coppice.data.table.ColumnSchema.Kind;
 import io.coppice.data.table.FileFormat;
+import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.TableOptions;
 import io.coppice.data.table.TableSamples;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -238,7 +241,19 @@ public final class SchemaInference {
     if (column.areWhole() && column.different() > 2 && column.different() <= FEW) {
       return Optional.of("if these few whole numbers are codes, write kind: category");
     }
+    if (samples.length() > 1 && !isLabel(column) && cutsRows(column, items)) {
+      return Optional.of("some rows are outside this range; widen it if their peaks matter");
+    }
     return Optional.empty();
+  }
+
+  private boolean cutsRows(Column column, List<String> range) {
+    float low = Float.parseFloat(range.getFirst());
+    float high = Float.parseFloat(range.getLast());
+    return Arrays.stream(column.numbers(samples.table().allRows()))
+            .filter(number -> number < low || number > high)
+            .count()
+        >= RareValueSuppression.MIN_PEOPLE;
   }
 
   /** Whether equal numbers come in consecutive rows, which suggests that they identify people. */
@@ -259,9 +274,17 @@ public final class SchemaInference {
    */
   private static List<BigDecimal> range(Dataset data, Column column) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
+    // The five highest and five lowest of fewer than ten machines overlap, so windows count then.
+    boolean countsMachines =
+        samples.length() > 1 && data.records().length >= 2 * RareValueSuppression.MIN_PEOPLE;
+    OwnedRows owned =
+        OwnedRows.of(
+            samples.starts(),
+            samples.length(),
+            data.positions(),
+            countsMachines ? data.clusters() : data.sources());
     Bounds found =
-        Bounds.of(i -> column.number(samples.lastRow(data.position(i))), data.sources())
-            .orElse(new Bounds(0, 0));
+        Bounds.of(i -> column.number(owned.rows()[i]), owned.persons()).orElse(new Bounds(0, 0));
     double span = (double) found.high() - found.low();
     if (span == 0) {
       return List.of();

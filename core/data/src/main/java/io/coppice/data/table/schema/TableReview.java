@@ -22,6 +22,7 @@ import io.coppice.data.Vocabulary;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
 import io.coppice.data.table.ColumnSchema;
+import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.LabelLeaks;
 import java.util.ArrayList;
@@ -94,13 +95,9 @@ public final class TableReview {
     this.labelled = labelled;
     this.labels = labelled.labels();
     this.chosen = labelled.positions();
-    this.rows = samples.rows(chosen);
-    long[] sources = labelled.sources();
-    long[] byRow = new long[samples.table().rows()];
-    for (int i = 0; i < chosen.length; i++) {
-      Arrays.fill(byRow, samples.starts()[chosen[i]], samples.lastRow(chosen[i]) + 1, sources[i]);
-    }
-    this.persons = Arrays.stream(rows).mapToLong(row -> byRow[row]).toArray();
+    OwnedRows owned = OwnedRows.of(samples.starts(), samples.length(), chosen, labelled.sources());
+    this.rows = owned.rows();
+    this.persons = owned.persons();
   }
 
   /** Proposes the label column and the features. The class names are added later. */
