@@ -149,6 +149,15 @@ class CFileTest {
   }
 
   @Test
+  void statesTheSamplingInterval() {
+    TrainedModel m = TestModels.of(new Architecture("conv1d", 1, 1, 16, 2), 3);
+    DataSpec data = m.data().withInterval(Optional.of(0.02));
+    TrainedModel timed =
+        new TrainedModel("run", 1, 1, m.architecture(), m.loss(), data, m.weights(), "", List.of());
+    assertThat(new CFile(timed).text("fan")).contains(" * The values must be 0.02 apart");
+  }
+
+  @Test
   void prunedWeightsTakeOneBitOfFlash() {
     TrainedModel model = TestModels.of(new Architecture("logistic", 1, 20, 20, 10), 3);
     Mask tenth = RandomMask.of(model.layout(), 0.1, 1);
