@@ -42,6 +42,24 @@ class DataCommandTest {
   }
 
   @Test
+  void showsWhatAWindowIs() throws IOException {
+    write("data.yaml", "together: pump\npeople: none\nwindow: 8");
+    StringBuilder rows = new StringBuilder();
+    for (int i = 0; i < 800; i++) {
+      rows.append(
+          "P%d,%d,%d.5,%d\n"
+              .formatted(i / 80, 1_770_000_000_000L + 20 * i, i * 37 % 101, i / 8 % 2));
+    }
+    write("a.csv", "pump,time,x,label\n" + rows);
+    assertThat(CommandRun.of("data", "check", directory.toString()).out())
+        .contains(
+            "windows    8 rows, 0.02 s apart, of one pump",
+            "order      by time, which is not an input",
+            "test data  all windows of 2 of the 10 values of pump")
+        .doesNotContain("Warning");
+  }
+
+  @Test
   void aHundredMessyColumnsFitOneScreenAndTheWarningsComeLast() throws IOException {
     Random random = new Random(1);
     StringBuilder rows = new StringBuilder();

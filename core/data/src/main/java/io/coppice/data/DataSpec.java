@@ -48,8 +48,8 @@ import java.util.stream.IntStream;
  * @param pictures size, colours and aspect ratio of images; empty for the defaults
  * @param target the regression target; empty for classification
  * @param labelGaps the codes that mean a missing label; rows with one are skipped
- * @param interval the time between two rows of a window: seconds for dates, else in the unit of the
- *     time column. Empty if it is unknown or irregular
+ * @param interval the time between two rows of a window: seconds for dates and Unix times, else in
+ *     the unit of the time column. Empty if it is unknown or irregular
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record DataSpec(

@@ -14,12 +14,19 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.ImageFormat;
+import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.Proposal;
 import io.coppice.data.Target;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
+import io.coppice.data.table.Column;
+import io.coppice.data.table.ColumnRole;
+import io.coppice.data.table.Table;
+import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.TimeColumn;
 import io.coppice.data.table.checks.LabelLeaks;
+import io.coppice.data.table.checks.SamplingRate;
 import io.coppice.data.table.checks.SchemaSkew;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.data.table.schema.SchemaFile;
@@ -78,7 +85,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
         count(data.size()),
         count(parts.test().size()),
         spec.target().isPresent() ? "" : ", in " + spec.classes().size() + " classes");
-    printSummary(data, spec, Optional.of(testData(parts)));
+    printSummary(data, TableSamples.of(data), spec, Optional.of(testData(parts)));
     if (isVerbose) {
       printDetails(data, spec);
     }
@@ -131,7 +138,7 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
 
   /** Prints the summary, and returns the notes. */
   private Stream<Diagnostic> describeFit(Dataset data, Dataset fitted, DataSpec spec) {
-    printSummary(fitted, spec, Optional.empty());
+    printSummary(fitted, TableSamples.of(data), spec, Optional.empty());
     if (isVerbose) {
       printLabels(fitted, spec);
     }
@@ -143,7 +150,8 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
         .flatMap(notes -> notes);
   }
 
-  private void printSummary(Dataset data, DataSpec spec, Optional<String> testData) {
+  private void printSummary(
+      Dataset data, Optional<TableSamples> rows, DataSpec spec, Optional<String> testData) {
     Map<String, String> facts = new LinkedHashMap<>();
     spec.label().ifPresent(column -> facts.put("label", column));
     if (spec.target().isPresent()) {
@@ -167,6 +175,10 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     if (!SchemaSkew.units(spec).isEmpty()) {
       facts.put("units", String.join(", ", SchemaSkew.units(spec)));
     }
+    if (rows.isPresent() && rows.get().length() > 1) {
+      facts.put("windows", windows(rows.get()));
+      facts.put("order", order(rows.get().table(), columns));
+    }
     data.personColumn().ifPresent(column -> facts.put("people", "identified by " + column));
     if (data.grouping().describesNoPeople()) {
       facts.put("people", "none, as data.yaml declares");
@@ -175,7 +187,51 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     facts.forEach((name, value) -> out.printf("  %-11s%s%n", name, PlainText.line(value)));
   }
 
+  private static String windows(TableSamples samples) {
+    Table table = samples.table();
+    String unit = table.time().filter(TimeColumn::isInSeconds).isPresent() ? " s" : "";
+    List<String> machine = table.seriesColumns().stream().map(Column::name).toList();
+    return count(samples.length(), "row")
+        + SamplingRate.usual(samples)
+            .map(time -> ", " + Notation.plain(time, 3) + unit + " apart")
+            .orElse(table.time().isPresent() ? ", without a usual interval" : "")
+        + ", of one "
+        + (machine.isEmpty() ? "file" : String.join(" and one ", machine));
+  }
+
+  /** Says which column orders a series, and which times the model sees. */
+  private static String order(Table table, List<String> inputs) {
+    Optional<String> clock = table.time().map(time -> time.column().name());
+    List<String> others =
+        table.columns().stream()
+            .filter(column -> column.role() == ColumnRole.DATES)
+            .map(Column::name)
+            .filter(name -> !inputs.contains(name) && !clock.equals(Optional.of(name)))
+            .toList();
+    return clock
+            .map(
+                name ->
+                    "by "
+                        + name
+                        + ", which is "
+                        + (inputs.contains(name) ? "also an input" : "not an input"))
+            .orElse("as in the files")
+        + (others.isEmpty() ? "" : "; also left out: " + Figures.brief(others, WIDTH));
+  }
+
   private static String testData(Datasets.Parts parts) {
+    Dataset test = parts.test();
+    if (parts.isHeldOut() && test.width() > 1 && test.personColumn().isPresent()) {
+      long all =
+          Stream.of(parts.train(), test)
+              .flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::subject))
+              .distinct()
+              .count();
+      if (all == parts.train().subjects() + test.subjects()) {
+        return "all windows of %,d of the %,d values of %s"
+            .formatted(test.subjects(), all, test.personColumn().get());
+      }
+    }
     return parts.isHeldOut()
         ? parts
             .train()

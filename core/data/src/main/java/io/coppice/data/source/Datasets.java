@@ -14,6 +14,7 @@ import io.coppice.data.partition.HoldOut;
 import io.coppice.data.table.AgreedSchema;
 import io.coppice.data.table.TableOptions;
 import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.TimeSeries;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileVisitOption;
@@ -255,7 +256,13 @@ public final class Datasets {
             .labelled();
     if (train.classes() < 2 && train.target().isEmpty()) {
       throw new DataFormatException(
-          path + " has samples of a single class; a network needs at least two to learn.");
+          "%s has samples of a single class; a network needs at least two to learn.%s",
+          path,
+          train.notes().stream()
+              .filter(note -> note.code().equals(TimeSeries.SKIPPED_EVENTS))
+              .map(note -> " " + note.text())
+              .findFirst()
+              .orElse(""));
     }
     if (test.isEmpty()) {
       return holdOut(path, train, sites);

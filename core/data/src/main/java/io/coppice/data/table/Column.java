@@ -416,6 +416,10 @@ public final class Column {
     return count == found.length ? found : Arrays.copyOf(found, count);
   }
 
+  boolean isEmpty(int row) {
+    return hasWords() ? word(row) == EMPTY : Float.isNaN(numbers[row]);
+  }
+
   /** Whether a cell has a word that means neither a number nor a missing value. */
   boolean isText(int row) {
     return Float.isNaN(numbers[row])

@@ -86,9 +86,18 @@ public enum ColumnRole {
       "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
           + "( (nr|no|number|index|idx))?";
 
+  private static final String TIME_UNIT =
+      "[mnuµμ]?(s|secs?)|(milli|micro|nano) ?(s|secs?|seconds)|seconds|min|minutes|h|hours";
   private static final String TIME =
-      "(t|ts|zeit|(date|unix|elapsed)? ?time( ?(stamp|step))?|step|cycle|frame|seconds)"
-          + "( (in )?([mnu]?s|sec|seconds|min|h|cycles|utc))?";
+      ("(t|ts|zeit|(date|unix|epoch|elapsed|rel|relative|sample|log|system|device|up)? ?time( ?step)?"
+              + "|(.* )?(time ?stamp|zeitstempel)|(time|%1$s) (elapsed|since (start|boot))|elapsed"
+              + "|clock|ticks?|step|cycle|frame|seconds|ms|(milli|micro|nano)(s|seconds))"
+              + "( (in )?(%1$s|cycles|utc))?")
+          .formatted(TIME_UNIT);
+
+  /** Among the titles of times, those that count a machine's work, and so may tell its wear. */
+  private static final String COUNTER = ".*(step|cycle|frame).*";
+
   private static final String BIRTH = ".*(birth|born|geb(urt|oren)|naissance|\\bdob\\b).*";
 
   private static final String SURVIVAL =
@@ -183,6 +192,11 @@ public enum ColumnRole {
     return column.hasWords()
         && !title.matches(BIRTH)
         && (hasDates || (title.matches(TIME) && column.isNumber()));
+  }
+
+  /** Whether a time column with this title counts cycles or steps, and so stays a feature. */
+  public static boolean isCounter(String column) {
+    return title(column).matches(COUNTER);
   }
 
   /** Whether a numeric column holds absolute times, such as Unix time, and not durations. */

@@ -108,6 +108,13 @@ public record LabelColumn(Optional<Column> column, Optional<Diagnostic> remark) 
                       + " --label COLUMN",
                   few.getFirst().name())));
     }
+    if (few.isEmpty() && table.hasSeveralFiles()) {
+      return unknown(
+          "%s: Which column should the model predict? None seems to hold classes. If the files'"
+              + " names give the class, add it to each file as a column 'label'. To predict a number,"
+              + " choose its column with --label COLUMN",
+          table.file());
+    }
     Column likely =
         few.stream().filter(column -> !ColumnRole.isBackground(column)).findFirst().orElse(last);
     return unknown(

@@ -105,6 +105,7 @@ public final class Table {
   private final List<String> classLines = new ArrayList<>();
   private final Set<String> shortLines = new HashSet<>();
   private Optional<TimeColumn> time = Optional.empty();
+  private final List<Column> seriesColumns = new ArrayList<>();
   private boolean isReordered;
   private final Map<String, FileFormat> formats = new LinkedHashMap<>();
   private final List<String> brokenRows = new ArrayList<>();
@@ -172,6 +173,10 @@ public final class Table {
   /** The first file, for messages. */
   public Path file() {
     return parts.getFirst().file();
+  }
+
+  boolean hasSeveralFiles() {
+    return parts.size() > 1;
   }
 
   Path file(int row) {
@@ -271,7 +276,9 @@ public final class Table {
    */
   private void findTime() {
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
-    time =
+    Optional<Column> machine =
+        options.together().filter(_ -> options.window() > 1).flatMap(this::any);
+    List<TimeColumn> found =
         TimeColumn.among(
             allColumns().stream()
                 .filter(column -> column != label.orElse(null))
@@ -282,7 +289,12 @@ public final class Table {
                             || DateParts.isOne(column)
                             || !ColumnRole.isSurvivalTime(column, columns()))
                 .toList(),
+            row -> machine.isPresent() ? machine.get().word(row) : 0,
             notes);
+    time = found.stream().findFirst();
+    if (options.window() > 1 && !mapping().isForNewRows()) {
+      found.forEach(clock -> keepFromInputs(clock.column()));
+    }
     time.ifPresent(
         column ->
             notes.warnIf(
@@ -292,6 +304,29 @@ public final class Table {
                 column.missing(),
                 rows,
                 column.column().name()));
+  }
+
+  /**
+   * Treats a numeric clock like dates. Recordings often follow one script, so a model would learn
+   * the label from the clock, and fail on a device that has run for longer.
+   */
+  private void keepFromInputs(Column clock) {
+    if (!clock.isNumber() || ColumnRole.isCounter(clock.title()) || isHidden(clock.title())) {
+      return;
+    }
+    if (clock.declared().isEmpty() && clock.agreed().isEmpty()) {
+      clock.setRole(ColumnRole.DATES);
+    } else if (clock.role() == ColumnRole.VALUES) {
+      notes.warnItem(
+          "clock-as-input",
+          "These columns seem to be clocks, but are inputs, so the model may fail at other times: %s. Give them {kind: date} in the schema, or add 'keep: [COLUMN]' to data.yaml.",
+          clock.title());
+    }
+  }
+
+  /** The columns in which all rows of a window agree, such as the machine. */
+  public List<Column> seriesColumns() {
+    return seriesColumns;
   }
 
   /** The name of a file, once for each of its rows. */

@@ -6,8 +6,11 @@ import io.coppice.data.Timeline;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.DoubleSummaryStatistics;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
+import java.util.function.IntUnaryOperator;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
@@ -18,20 +21,28 @@ import java.util.stream.Stream;
  *
  * @param times the time of each row. A missing time is filled from the row above
  * @param isAbsolute false for times of day and counters, which may start again
+ * @param isInSeconds false for numbers in an unknown unit
  * @param missing the number of rows without a readable time
  */
 @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
-public record TimeColumn(Column column, double[] times, boolean isAbsolute, int missing) {
+public record TimeColumn(
+    Column column, double[] times, boolean isAbsolute, boolean isInSeconds, int missing) {
 
   /** A column with fewer distinct times, such as the day of an export, cannot order the rows. */
   private static final int MIN_TIMES = 3;
 
   private static final double NEARLY_ALL = 0.9;
 
+  /** Unix times from 2001 to 2096 have 1 to 4 times this many seconds. */
+  private static final double UNIX = 1e9;
+
   /**
-   * Picks the time column. It prefers dates to counters, and then the most nearly sorted column.
+   * Finds the time columns, best first. It prefers dates to counters, and then the most nearly
+   * sorted column.
+   *
+   * @param machines gives an id of each row's machine, because each may have a clock of its own
    */
-  static Optional<TimeColumn> among(List<Column> columns, Notes notes) {
+  static List<TimeColumn> among(List<Column> columns, IntUnaryOperator machines, Notes notes) {
     List<TimeColumn> found = new ArrayList<>();
     for (Column column : Stream.concat(columns.stream(), DateParts.joined(columns)).toList()) {
       if (ColumnRole.tellsTime(column)
@@ -51,15 +62,22 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
     return found.stream()
         .map(time -> time.withClockAmong(found))
         .filter(time -> Arrays.stream(time.times).distinct().limit(MIN_TIMES).count() == MIN_TIMES)
-        .filter(time -> time.isAbsolute || time.order() >= NEARLY_ALL) // else it holds durations
-        .max(Comparator.comparing(TimeColumn::isAbsolute).thenComparing(TimeColumn::order));
+        .filter(
+            time ->
+                time.isAbsolute || time.order(machines) >= NEARLY_ALL) // else it holds durations
+        .sorted(
+            Comparator.comparing(TimeColumn::isAbsolute)
+                .thenComparing(time -> time.order(machines))
+                .reversed())
+        .toList();
   }
 
   private static TimeColumn read(Column column) {
     String first = column.dictionary().get(1);
     if (column.isNumber() && !(column.areWhole() && ColumnRole.isDate(first))) {
       return read(
-          column, Notation.POINT::exact, Notation.COMMA::exact, ColumnRole.isTimestamp(column));
+              column, Notation.POINT::exact, Notation.COMMA::exact, ColumnRole.isTimestamp(column))
+          .ofNumbers();
     }
     return read(
         column,
@@ -99,7 +117,19 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
       }
       times[row] = last;
     }
-    return new TimeColumn(column, times, isAbsolute, missing);
+    return new TimeColumn(column, times, isAbsolute, true, missing);
+  }
+
+  /** Converts Unix times to seconds, whatever their unit. Other numbers stay as they are. */
+  private TimeColumn ofNumbers() {
+    double median = Arrays.stream(times).sorted().toArray()[times.length / 2];
+    for (double unit : new double[] {1, 1e3, 1e6, 1e9}) {
+      if (median >= UNIX * unit && median < 4 * UNIX * unit) {
+        double[] seconds = Arrays.stream(times).map(time -> time / unit).toArray();
+        return new TimeColumn(column, seconds, isAbsolute, true, missing);
+      }
+    }
+    return new TimeColumn(column, times, isAbsolute, false, missing);
   }
 
   /** Adds the time of day to these dates, if another column holds it. */
@@ -108,7 +138,7 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
       if (!clock.isAbsolute && !clock.column.isNumber() && hasOnlyDays()) {
         double[] sums = new double[times.length];
         Arrays.setAll(sums, row -> times[row] + clock.times[row]);
-        return new TimeColumn(column, sums, true, missing);
+        return new TimeColumn(column, sums, true, isInSeconds, missing);
       }
     }
     return this;
@@ -125,15 +155,23 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
   }
 
   /** From -1 if the times only fall, to 1 if they only rise. */
-  private double direction() {
-    return steps().map(Math::signum).average().orElse(0);
+  private double direction(IntUnaryOperator machines) {
+    Map<Integer, Double> latest = new HashMap<>();
+    DoubleSummaryStatistics signs = new DoubleSummaryStatistics();
+    for (int row = 0; row < times.length; row++) {
+      Double before = latest.put(machines.applyAsInt(row), times[row]);
+      if (before != null && before != times[row]) {
+        signs.accept(Math.signum(times[row] - before));
+      }
+    }
+    return signs.getAverage();
   }
 
   /**
    * How nearly sorted the times are, in either direction: from 0.5 for shuffled to 1 for sorted.
    */
-  private double order() {
-    return (1 + Math.abs(direction())) / 2;
+  private double order(IntUnaryOperator machines) {
+    return (1 + Math.abs(direction(machines))) / 2;
   }
 
   /** How many of these rows have the time of another one before them. */
@@ -141,15 +179,36 @@ public record TimeColumn(Column column, double[] times, boolean isAbsolute, int 
     return rows.size() - rows.stream().map(row -> times[row]).distinct().count();
   }
 
+  /** The share of the steps between these rows that are not within half of the median step. */
+  double unevenShare(List<List<Integer>> series) {
+    double[] steps =
+        series.stream()
+            .flatMapToDouble(
+                rows ->
+                    IntStream.range(1, rows.size())
+                        .mapToDouble(i -> times[rows.get(i)] - times[rows.get(i - 1)]))
+            .filter(step -> step > 0)
+            .sorted()
+            .toArray();
+    return Arrays.stream(steps)
+        .map(step -> Math.abs(step / steps[steps.length / 2] - 1) > 0.5 ? 1 : 0)
+        .average()
+        .orElse(0);
+  }
+
   /** As {@link Column#reorder}. */
   TimeColumn reordered(int[] rows) {
     return new TimeColumn(
-        column, Arrays.stream(rows).mapToDouble(row -> times[row]).toArray(), isAbsolute, missing);
+        column,
+        Arrays.stream(rows).mapToDouble(row -> times[row]).toArray(),
+        isAbsolute,
+        isInSeconds,
+        missing);
   }
 
   /** The times of the samples that end with these rows. */
   Timeline of(int[] rows) {
-    boolean falls = direction() < 0;
+    boolean falls = direction(_ -> 0) < 0;
     return new Timeline(
         column.name(),
         sample -> isAbsolute ? times[rows[sample]] : falls ? -rows[sample] : rows[sample],

@@ -3,27 +3,49 @@ package io.coppice.data.table;
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toList;
 
+import io.coppice.common.Diagnostic;
 import io.coppice.data.Notes;
+import io.coppice.data.RareValueSuppression;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Splits a table into time series, from which sliding windows are cut. A series is the rows of one
  * person or machine in one file, in chronological order.
  */
-final class TimeSeries {
+public final class TimeSeries {
+
+  public static final String SKIPPED_EVENTS = "skipped-events";
 
   /** This share of duplicate timestamps is tolerated within one series. */
   private static final double FEW_REPEATS = 0.1;
+
+  /** A series is irregular if more of its steps are far from the usual one. Fewer are pauses. */
+  private static final double MAX_UNEVEN = 1 / 3.0;
+
+  /** With a larger share of duplicate rows, a window's timing is noticeably wrong. */
+  private static final double FEW_DUPLICATES = 0.01;
+
+  /** A class marks events if it has less than this share of the rows. */
+  private static final double RARE = 0.1;
+
+  private static final String PIVOT =
+      "pivot the table, so that each sensor has a column and each time has one row";
 
   private final Table table;
   private final Notes notes;
   private final int window;
   private List<List<Integer>> series;
+  private boolean hasRestarts;
 
   private TimeSeries(Table table, List<List<Integer>> files) {
     this.table = table;
@@ -50,7 +72,7 @@ final class TimeSeries {
         .ifPresent(this::divideBy);
     if (table.time().isPresent()) {
       separateSimultaneous(table.time().get(), names, label);
-      order(table.time().get());
+      order(table.time().get(), label);
     }
     notes.warnIf(
         tooShort(series) > 0,
@@ -58,7 +80,75 @@ final class TimeSeries {
         "Skipped %,d of %,d time series, because they are shorter than a window.",
         tooShort(series),
         series.size());
+    if (!table.mapping().isForNewRows()) {
+      features(label)
+          .map(Column::original)
+          .filter(column -> column.missing() > 0)
+          .forEach(this::noteUnchanged);
+      label.column().ifPresent(this::noteSkippedEvents);
+    }
     return series;
+  }
+
+  private Stream<Column> features(LabelColumn label) {
+    return table.columns().stream()
+        .filter(column -> column.role() == ColumnRole.VALUES)
+        .filter(column -> column != label.column().orElse(null));
+  }
+
+  /**
+   * Warns of a column that seems to be logged only when it changes. Cells before a series' first
+   * value do not count, because the sensor may not have existed then.
+   */
+  private void noteUnchanged(Column column) {
+    long fillable =
+        series.stream()
+            .flatMap(rows -> rows.stream().dropWhile(column::isEmpty))
+            .filter(column::isEmpty)
+            .count();
+    if (fillable > column.filled() && column.different() > 1) {
+      notes.warnItem(
+          "mostly-empty",
+          "Most cells of these columns are empty, and count as missing: %s. If an empty cell means 'unchanged', fill each forward from the row above, also when you predict.",
+          column.title());
+    }
+  }
+
+  /** Warns if most events of a rare class include no window's last row, which gives the label. */
+  private void noteSkippedEvents(Column label) {
+    if (!label.hasWords() || label.different() > RareValueSuppression.MIN_COUNTED) {
+      return;
+    }
+    int[] events = new int[label.dictionary().size()];
+    int[] seen = new int[events.length];
+    for (List<Integer> rows : series) {
+      boolean isSeen = false;
+      for (int i = window - 1; i < rows.size(); i++) {
+        int word = label.word(rows.get(i));
+        if (i < window || word != label.word(rows.get(i - 1))) {
+          events[word]++;
+          isSeen = false;
+        }
+        if (!isSeen && (i + 1 - window) % table.options().stride() == 0) {
+          seen[word]++;
+          isSeen = true;
+        }
+      }
+    }
+    Map<String, Integer> counts = label.counts();
+    for (int word = Column.EMPTY + 1; word < events.length; word++) {
+      String name = label.dictionary().get(word);
+      notes.warnIf(
+          events[word] - seen[word] > Math.max(seen[word], RareValueSuppression.MIN_PEOPLE)
+              && counts.get(name) < RARE * table.rows(),
+          SKIPPED_EVENTS,
+          "%s: Only %,d of %,d events of class %s label a window, because a window has the label of its last row. Set a smaller 'stride' in data.yaml, or also label the %d rows after each event.",
+          table.file(),
+          seen[word],
+          events[word],
+          name,
+          Math.min(window, table.options().stride()) - 1);
+    }
   }
 
   private List<List<Integer>> by(Column column) {
@@ -71,6 +161,7 @@ final class TimeSeries {
   private void divideBy(Column column) {
     int before = series.size();
     series = by(column);
+    table.seriesColumns().add(column);
     notes.addIf(series.size() > before, "Each window has rows of one %s.", column.name());
   }
 
@@ -102,21 +193,35 @@ final class TimeSeries {
       return;
     }
     Stream<Column> words =
-        table.columns().stream()
+        features(label)
             .filter(Column::hasWords)
             .filter(
                 column ->
                     ColumnRole.mayName(column.title())
-                        || !(column.isNumber() || time.hasOnlyDays()))
-            .filter(column -> column.role() == ColumnRole.VALUES)
-            .filter(column -> column != label.column().orElse(null));
-    Stream.concat(names.stream(), words)
-        .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
-        .findFirst()
-        .ifPresent(this::divideBy);
+                        || !(column.isNumber() || time.hasOnlyDays()));
+    Optional<Column> found =
+        Stream.concat(names.stream(), words)
+            .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
+            .findFirst();
+    if (found.isEmpty()) {
+      return;
+    }
+    // Machines with a single sensor look like a table with the columns time, tag and value.
+    boolean mayNameSensors =
+        found.get().role() == ColumnRole.VALUES
+            || (!table.seriesColumns().isEmpty()
+                && features(label).filter(Column::isNumber).count() == 1);
+    notes.warnIf(
+        mayNameSensors && !table.mapping().isForNewRows(),
+        "long-format",
+        "Rows with the same %s differ in %s, so each window has only one %2$s. If that column names sensors, %s. If it names machines, give each its own value, and write 'together: %2$s' in data.yaml.",
+        time.column().name(),
+        found.get().title(),
+        PIVOT);
+    divideBy(found.get());
   }
 
-  private void order(TimeColumn time) {
+  private void order(TimeColumn time, LabelColumn label) {
     List<List<Integer>> ordered = new ArrayList<>();
     for (List<Integer> rows : series) {
       List<List<Integer>> parts = ordered(rows, time);
@@ -131,12 +236,56 @@ final class TimeSeries {
       }
     }
     series = ordered;
-    notes.warnIf(
-        repeatTimes(time, series),
-        "repeated-times",
-        "Some rows have the same %s, and keep their order. If they come from different machines,"
-            + " add 'together: COLUMN' to data.yaml.",
+    long duplicates = duplicates(time, features(label).toList());
+    boolean areDuplicates = 2 * duplicates > series.stream().mapToLong(time::repeats).sum();
+    if (areDuplicates && duplicates > FEW_DUPLICATES * table.rows()) {
+      notes.warn(
+          "duplicate-rows",
+          "%s: %,d of %,d rows are duplicates, with the %s and the values of another row. Remove them, because they distort the windows.",
+          table.file(),
+          duplicates,
+          table.rows(),
+          time.column().name());
+    } else if (repeatTimes(time, series)) {
+      notes.warn(
+          "repeated-times",
+          "Some rows have the same %s, and keep their order. If they come from different machines,"
+              + " add 'together: COLUMN' to data.yaml. If they come from different sensors, %s.",
+          time.column().name(),
+          PIVOT);
+    }
+    if (time.unevenShare(series) > MAX_UNEVEN && !table.mapping().isForNewRows()) {
+      notes.add(irregular(time));
+    }
+  }
+
+  /** The warning for a series without a usual sampling interval. */
+  public static Diagnostic irregular(TimeColumn time) {
+    return Diagnostic.warning(
+        "irregular-times",
+        "The steps of %s are uneven, but the model sees only the order of the rows. If their timing matters, resample them to one interval.",
         time.column().name());
+  }
+
+  /** Counts the rows with the time and the values of an earlier row of their series. */
+  private long duplicates(TimeColumn time, List<Column> features) {
+    long count = 0;
+    for (List<Integer> rows : series) {
+      Set<List<Long>> seen = new HashSet<>();
+      for (int i = 1; i < rows.size(); i++) {
+        if (time.times()[rows.get(i)] == time.times()[rows.get(i - 1)]) {
+          seen.add(cells(features, rows.get(i - 1)));
+          count += seen.contains(cells(features, rows.get(i))) ? 1 : 0;
+        } else {
+          seen.clear();
+        }
+      }
+    }
+    return count;
+  }
+
+  private static List<Long> cells(List<Column> columns, int row) {
+    return columns.stream().map(column -> column.hash(row)).toList();
   }
 
   /**
@@ -150,7 +299,31 @@ final class TimeSeries {
     if (!time.isAbsolute() || (repeatTimes(time, List.of(rows)) && areLong(parts))) {
       return parts;
     }
-    return List.of(rows.stream().sorted(Comparator.comparing(row -> time.times()[row])).toList());
+    List<Integer> sorted =
+        rows.stream().sorted(Comparator.comparing(row -> time.times()[row])).toList();
+    // A late row or block makes three jumps. Even steps show that the parts are one recording.
+    if (!hasRestarts
+        && parts.size() > 1
+        && areLong(parts)
+        && jumps(rows, sorted) > 3L * parts.size() + window
+        && time.unevenShare(List.of(sorted)) > FEW_REPEATS) {
+      hasRestarts = true;
+      notes.warn(
+          "restarting-clock",
+          "%sThe clock seems to restart here, so sorting by %s mixes separate recordings. Correct the times of all restarts, or save each recording in a file of its own.",
+          table.place(parts.get(1).getFirst()),
+          time.column().name());
+    }
+    return List.of(sorted);
+  }
+
+  /** How many sorted rows have another predecessor than before. */
+  private static long jumps(List<Integer> rows, List<Integer> sorted) {
+    Map<Integer, Integer> before = new HashMap<>();
+    IntStream.range(1, rows.size()).forEach(i -> before.put(rows.get(i), rows.get(i - 1)));
+    return IntStream.range(1, sorted.size())
+        .filter(i -> !sorted.get(i - 1).equals(before.get(sorted.get(i))))
+        .count();
   }
 
   /** Cuts rows wherever the time goes back. */

@@ -33,6 +33,11 @@ public final class SamplingRate {
         .filter(median -> 2 * others(all, median).length < all.length);
   }
 
+  /** Whether the windows' intervals are known, but most of them differ. */
+  public static boolean isIrregular(TableSamples samples) {
+    return intervals(samples).length > 0 && usual(samples).isEmpty();
+  }
+
   public static boolean differs(TableSamples samples, int sample, double expected) {
     return differs(interval(samples, sample), expected);
   }

@@ -8,6 +8,7 @@ import io.coppice.data.table.Column;
 import io.coppice.data.table.LabelColumn;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.TableSamples;
+import io.coppice.data.table.TimeSeries;
 import io.coppice.data.table.checks.MappingAdvice;
 import io.coppice.data.table.checks.OutlierCheck;
 import io.coppice.data.table.checks.SamplingRate;
@@ -34,8 +35,12 @@ public final class EncodableSamples extends TableSamples {
     int[] starts = table.sampleStarts();
     LabelColumn classes = LabelColumn.of(table, Optional.empty());
     OutlierCheck.note(table, classes);
-    return new EncodableSamples(table, classes, Optional.empty(), starts, table.options().window())
-        .labelled(Optional.empty());
+    EncodableSamples samples =
+        new EncodableSamples(table, classes, Optional.empty(), starts, table.options().window());
+    if (!table.mapping().isForNewRows() && SamplingRate.isIrregular(samples)) {
+      table.time().map(TimeSeries::irregular).ifPresent(table.notes()::add);
+    }
+    return samples.labelled(Optional.empty());
   }
 
   @Override

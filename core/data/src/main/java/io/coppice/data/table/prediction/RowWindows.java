@@ -98,6 +98,11 @@ public final class RowWindows {
       clock =
           matching(fields, title -> ColumnRole.isClock(title, String.valueOf(fields.get(title))))
               .stream()
+              // Any other input, such as a duration, may fall without starting a new series.
+              .filter(
+                  title ->
+                      ColumnRole.isCounter(title)
+                          || !(reader.column(title, fields).orElse(null) instanceof Feature.Number))
               .findFirst();
     }
     return names.isEmpty() && !hasHadNames && key.orElse("").isEmpty() ? ids : names;

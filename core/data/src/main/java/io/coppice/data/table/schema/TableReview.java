@@ -120,9 +120,10 @@ public final class TableReview {
     notes.warnIf(
         none > 0,
         "unlabelled-rows",
-        "Skipped %,d of %,d rows, because they have no label.",
+        "Skipped %,d of %,d %s, because they have no label.",
         none,
-        ids.length);
+        ids.length,
+        noun());
     LabelLeaks.in(labelled, features.stream().map(Feature::name).toList()).forEach(notes::add);
     if (labels.target().isEmpty()) {
       reviewClasses(labels.names());
@@ -259,6 +260,7 @@ public final class TableReview {
     reasons.add(column.name() + " (" + reason + ")");
     if (column.different() <= 1
         || column.role() == ColumnRole.TOGETHER
+        || (column.role() == ColumnRole.DATES && samples.length() > 1)
         || (column.role() == ColumnRole.PEOPLE && column.different() >= ColumnRole.MANY)
         || column
             .declared()
@@ -386,6 +388,10 @@ public final class TableReview {
     return PiecewiseLinearEncoding.of(counts, missing, names.size());
   }
 
+  private String noun() {
+    return samples.length() > 1 ? "windows" : "rows";
+  }
+
   private void reviewClasses(List<String> classes) {
     Map<String, String> seen = new HashMap<>();
     for (String name : classes) {
@@ -408,9 +414,10 @@ public final class TableReview {
           Diagnostic.warningOrInfo(
               count < FEW_OF_CLASS,
               "class-imbalance",
-              "Only %,d of %,d rows %s of class %s, so the model may miss it; look at its recall.",
+              "Only %,d of %,d %s %s of class %s, so the model may miss it; look at its recall.",
               count,
               chosen.length,
+              noun(),
               count == 1 ? "is" : "are",
               rarest));
     }
