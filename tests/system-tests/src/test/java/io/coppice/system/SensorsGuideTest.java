@@ -45,7 +45,7 @@ class SensorsGuideTest extends CoalitionStory {
     writeEngines(operator.file("test.csv"), 4);
     Machine east = site("east");
     try (Guide guide = new Guide(PAGE)) {
-      east.shell(guide.next("data check"));
+      ShownOutput.in(PAGE, "of one engine").assertPrinted(east.shell(guide.next("data check")));
       east.shell(guide.next("--write-schema"));
       Files.copy(east.file("sensors/data.yaml"), operator.file("schema.yaml"));
       operator.type(guide.next("fl.example.org", address)).await("Ctrl-C ends it");
