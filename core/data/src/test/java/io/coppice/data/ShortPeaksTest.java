@@ -78,6 +78,7 @@ class ShortPeaksTest {
     Dataset used = protect(data, hasGaps ? X.withGaps(List.of(999.0)) : X);
     assertThat(beyond(5, used)).isEqualTo(20);
     assertThat(warnings(used)).doesNotContain("clipped-peaks");
+    assertThat(data.proposal().notes()).map(Diagnostic::code).doesNotContain("clipped-peaks");
   }
 
   @Test
@@ -90,7 +91,9 @@ class ShortPeaksTest {
   @ParameterizedTest
   @ValueSource(doubles = {8, -8})
   void peopleLoseThemAndAreWarned(double height) throws IOException {
-    Dataset used = protect(series("", row -> isPeak(row) ? height : 0), X);
+    Dataset data = series("", row -> isPeak(row) ? height : 0);
+    assertThat(data.proposal().notes()).map(Diagnostic::code).contains("clipped-peaks");
+    Dataset used = protect(data, X);
     assertThat(beyond(1, used)).isZero();
     assertThat(used.notes().toString()).contains("may miss them: x (20 rows)");
   }

@@ -2,8 +2,10 @@ package io.coppice.data.table.checks;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.data.Bounds;
+import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
@@ -11,8 +13,10 @@ import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
 import io.coppice.data.table.DateParts;
 import io.coppice.data.table.LabelColumn;
+import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.Table;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntPredicate;
@@ -46,6 +50,9 @@ public final class OutlierCheck {
 
   /** A larger table is searched for two units only if a sample of this size shows them. */
   private static final int SAMPLE = 50_000;
+
+  /** A peak is this many standard deviations away from its column's mean, which noise is not. */
+  private static final int PEAK = 5;
 
   private final Table table;
   private final Column column;
@@ -100,6 +107,39 @@ public final class OutlierCheck {
           values.noteOutliers(persons, notes);
         }
       }
+    }
+  }
+
+  /**
+   * Warns if clipping each place of a window to the fifth highest and lowest person takes over a
+   * third from several peaks or dips. The parameters are those of {@link OwnedRows#of}.
+   */
+  public static void noteCutPeaks(
+      Column column, int[] starts, int length, int[] samples, long[] persons, Notes notes) {
+    double[] numbers = column.numbers(OwnedRows.of(starts, length, samples, persons).rows());
+    if (numbers.length == 0) {
+      return;
+    }
+    Moments usual = Moments.of(numbers);
+    double mean = usual.mean();
+    double least = PEAK * usual.deviation();
+    BitSet cut = new BitSet();
+    for (int place : IntStream.range(0, length).toArray()) {
+      Bounds kept =
+          Bounds.of(i -> column.number(starts[samples[i]] + place), persons).orElse(Bounds.NONE);
+      for (int sample : samples) {
+        float cell = column.number(starts[sample] + place);
+        double height = Math.abs(cell - mean);
+        if (height > least && 3 * Math.max(cell - kept.high(), kept.low() - cell) > height) {
+          cut.set(starts[sample] + place);
+        }
+      }
+    }
+    if (cut.cardinality() >= RareValueSuppression.MIN_PEOPLE) {
+      notes.warnItem(
+          "clipped-peaks",
+          "A private run without noise cuts off short peaks and dips, so its model may miss them: %s. If the rows describe no people, add 'people: none' to data.yaml. Otherwise add a column with the rolling maximum or minimum over a window's length.",
+          column.name() + " (" + Figures.count(cut.cardinality(), "row") + ")");
     }
   }
 

@@ -7,7 +7,6 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Bounds;
 import io.coppice.data.Feature;
 import io.coppice.data.Microaggregation;
-import io.coppice.data.Moments;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Samples;
@@ -17,6 +16,7 @@ import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.MappingAdvice;
+import io.coppice.data.table.checks.OutlierCheck;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -50,9 +50,6 @@ public record TableInputs(
     int[] starts,
     int length)
     implements Samples {
-
-  /** A peak is this many standard deviations away from its column's mean. */
-  private static final int PEAK = 5;
 
   /**
    * Finds the run's columns in a table.
@@ -143,7 +140,7 @@ public record TableInputs(
         places() < length ? " at the same place of a window" : "");
     for (int f = 0; f < wanted.size() && places() < length; f++) {
       if (wanted.get(f) instanceof Feature.Number) {
-        noteCutPeaks(columns.get(f), samples, persons, notes);
+        OutlierCheck.noteCutPeaks(columns.get(f), starts, length, samples, persons, notes);
       }
     }
     return rounded(merged, samples, persons);
@@ -159,35 +156,6 @@ public record TableInputs(
     return places() > 1
         ? OwnedRows.of(starts, length, samples, persons)
         : new OwnedRows(Arrays.stream(samples).map(s -> starts[s] + place).toArray(), persons);
-  }
-
-  /** Warns if several peaks or dips of a column lose over a third of their height. */
-  private void noteCutPeaks(Column column, int[] samples, long[] persons, Notes notes) {
-    double[] numbers = column.numbers(OwnedRows.of(starts, length, samples, persons).rows());
-    if (numbers.length == 0) {
-      return;
-    }
-    Moments usual = Moments.of(numbers);
-    double mean = usual.mean();
-    double least = PEAK * usual.deviation();
-    BitSet cut = new BitSet();
-    for (int i = 0; i < length; i++) {
-      int[] rows = rowsAt(i, samples, persons).rows();
-      Bounds kept = Bounds.of(s -> column.number(rows[s]), persons).orElse(Bounds.NONE);
-      for (int row : rows) {
-        float cell = column.number(row);
-        double height = Math.abs(cell - mean);
-        if (height > least && 3 * Math.max(cell - kept.high(), kept.low() - cell) > height) {
-          cut.set(row);
-        }
-      }
-    }
-    if (cut.cardinality() >= RareValueSuppression.MIN_PEOPLE) {
-      notes.warnItem(
-          "clipped-peaks",
-          "For privacy, short peaks and dips are cut off, so the model may miss them: %s. If the rows describe no people, add 'people: none' to data.yaml. Otherwise add a column with the rolling maximum or minimum over a window's length.",
-          column.name() + " (" + Figures.count(cut.cardinality(), "row") + ")");
-    }
   }
 
   /**

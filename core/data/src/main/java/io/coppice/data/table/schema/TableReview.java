@@ -25,6 +25,7 @@ import io.coppice.data.table.ColumnSchema;
 import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.LabelLeaks;
+import io.coppice.data.table.checks.OutlierCheck;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -319,6 +320,10 @@ public final class TableReview {
               "%s looks like a code in %%s. If it means a missing value, add 'gaps: [%1$s]' to data.yaml.",
               Notation.text(code)),
           column.name());
+    }
+    if (isNumber && samples.length() > 1 && !labelled.grouping().describesNoPeople()) {
+      OutlierCheck.noteCutPeaks(
+          column, samples.starts(), samples.length(), chosen, labelled.sources(), notes);
     }
     if (isSurvivalOutcome(column)) {
       notes.warnItem(
