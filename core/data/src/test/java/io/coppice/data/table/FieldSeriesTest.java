@@ -8,12 +8,15 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.data.table.prediction.RowReader;
+import io.coppice.data.table.prediction.RowWindows;
 import io.coppice.data.table.schema.SchemaInference;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -97,7 +100,15 @@ class FieldSeriesTest {
 
   @Test
   void durationsStayInputs() throws IOException {
-    assertThat(inputs(read("elapsed", i -> i * 37 % 101 + rest(i)))).contains("elapsed");
+    Dataset data = read("elapsed", i -> i * 37 % 101 + rest(i));
+    assertThat(inputs(data)).contains("elapsed");
+
+    RowReader reader = new RowReader(data.spec());
+    RowWindows stream = new RowWindows(reader, 2);
+    Map<String, Integer> first = Map.of("elapsed", 9, "x", 3);
+    Map<String, Integer> shorter = Map.of("elapsed", 4, "x", 3);
+    stream.add(reader.read(first), first, Optional.of(""), 0);
+    assertThat(stream.add(reader.read(shorter), shorter, Optional.of(""), 1)).hasSize(2);
   }
 
   @Test
