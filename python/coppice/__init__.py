@@ -89,11 +89,11 @@ def join(
 
     Raises:
         Refused: If the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
-            or you cannot take part in the run that you want. Ctrl-C raises it, too. "except Exception" does not
-            catch it.
+            or you cannot take part in the run that you want.
         SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own, or whose model
             scores far worse on your samples than its first one. Also after a run that a withdrawal has interrupted,
             unless another run will continue it. The model then has the weights that it had before this call.
+        KeyboardInterrupt: After Ctrl-C. But if your run is finished, and you only stay for others, Ctrl-C returns.
     """
     _check_one_process()
     trainer = _trainer_for(model, data, loss, step, device, test, client, run_config, node_config, train)
@@ -242,7 +242,6 @@ def evaluate(
 
     Raises:
         Refused: If the arguments are unusable, the directory has no such run, or your network does not fit the run.
-            Ctrl-C raises it, too.
     """
     trainer: Trainer
     if test is None:

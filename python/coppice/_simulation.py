@@ -116,16 +116,23 @@ class Partner:
 @contextlib.contextmanager
 def untrained(network: Network) -> Iterator[None]:
     """Refuses any gradient for the script's own model. What a partner trains there is missing in its update."""
+    refusals = []
+
     def refuse(_: torch.Tensor) -> None:
-        raise Refused(
+        refusals.append(Refused(
             "Your function computes with the script's own model, or a part of it. In a simulation, each partner has a"
-            " copy, so use only the model that the function gets as its first argument.", "SCRIPT")
+            " copy, so use only the model that the function gets as its first argument.", "SCRIPT"))
+        raise refusals[-1]
 
     with contextlib.ExitStack() as hooks:
         for value in network.parameters().values():
             if value.requires_grad:
                 hooks.enter_context(value.register_hook(refuse))  # type: ignore[no-untyped-call]
-        yield
+        try:
+            yield
+        finally:
+            if refusals:  # even if the function has caught it, as loops do that skip a failing batch
+                raise refusals[0]
 
 
 @contextlib.contextmanager

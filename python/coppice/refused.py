@@ -1,15 +1,10 @@
 """The errors of this package."""
 
-import builtins
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING or not hasattr(builtins, "get_ipython"):  # noqa: SIM108  mypy needs the statement
-    Ending = SystemExit
-else:
-    Ending = BaseException  # notebooks show a warning about SystemExit
+import sys
+from types import TracebackType
 
 
-class Refused(Ending):
+class Refused(Exception):  # noqa: N818  it is no fault of the script
     """Taking part is not possible. The message says why, and what to do.
 
     A script that does not catch it ends with this sentence instead of a stack trace.
@@ -31,3 +26,13 @@ class SuspectModel(Refused):
     Another partner's updates may have ruined them, or a withdrawal has interrupted their training.
     You can still take part in further runs, so a loop over several runs should catch it.
     """
+
+
+def _show_uncaught(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+    if isinstance(error, Refused):
+        print(error, file=sys.stderr)
+    else:
+        _earlier_hook(kind, error, trace)
+
+
+_earlier_hook, sys.excepthook = sys.excepthook, _show_uncaught

@@ -1,7 +1,10 @@
 """The script's side of the pipe. PythonPartnersTest takes part in real runs."""
 
 import math
+import multiprocessing
 import os
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +13,8 @@ import torch
 from test_training import cross_entropy, samples
 
 import coppice
-from coppice._pipe.bridge import own_score, prepared
+from coppice._pipe.bridge import Bridge, own_score, prepared
+from coppice._pipe.child import Child
 from coppice._pipe.terminal import read_answer
 from coppice._torch.sgd import SgdTrainer
 
@@ -50,6 +54,34 @@ def test_another_build_is_refused(bundle: Path, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr("coppice._pipe.child.PROTOCOL", 0)
     with pytest.raises(coppice.Refused, match="does not fit this build of Coppice"):
         coppice.open(bundle)
+
+
+@pytest.mark.parametrize(("statement", "first_line"), [
+    ("raise coppice.SuspectModel('It is ruined.')", "It is ruined."), ("1 / 0", "Traceback (most recent call last):")])
+def test_only_an_uncaught_refusal_is_one_sentence(statement: str, first_line: str) -> None:
+    ended = subprocess.run([sys.executable, "-c", f"import coppice; {statement}"], capture_output=True, text=True)
+    assert (ended.returncode, ended.stderr.splitlines()[0]) == (1, first_line)
+
+
+def refuse() -> None:
+    raise coppice.SuspectModel("It is ruined.", "SCRIPT")
+
+
+def test_a_refusal_passes_through_a_process_pool() -> None:
+    with multiprocessing.get_context("fork").Pool(1) as workers, pytest.raises(coppice.SuspectModel) as raised:
+        workers.apply_async(refuse).get(30)
+    assert (str(raised.value), raised.value.reason) == ("It is ruined.", "SCRIPT")
+
+
+def test_ctrl_c_is_no_refusal(bundle: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    class Interrupted(Child):
+        def messages(self) -> Any:
+            raise KeyboardInterrupt
+
+    child = Interrupted("evaluate", directory=bundle)
+    with pytest.raises(KeyboardInterrupt):
+        Bridge(SgdTrainer(torch.nn.Linear(4, 3), samples(), cross_entropy, "cpu", None)).serve(child)
+    assert "Start the same script again" in capsys.readouterr().out and not child.is_alive()
 
 
 def test_model_keeps_its_weights_if_those_of_the_run_are_suspect() -> None:

@@ -1,5 +1,6 @@
 """How a simulation divides data, model and optimiser. tests/libraries has whole simulations."""
 
+import contextlib
 import functools
 from pathlib import Path
 from typing import Any
@@ -12,7 +13,7 @@ from test_training import cross_entropy, network, samples
 
 import coppice
 from coppice._pipe.bridge import floats
-from coppice._simulation import Partner, divided, kept_by_script
+from coppice._simulation import Partner, divided, kept_by_script, untrained
 from coppice._torch.network import Network
 from coppice._torch.own_loop import LoopTrainer
 
@@ -50,6 +51,13 @@ def test_unusable_data_are_refused_before_anything_starts(data: Any, sentence: s
 def test_an_existing_directory_is_never_used(tmp_path: Path) -> None:
     with pytest.raises(coppice.Refused, match="give a new path as directory="):
         coppice.simulate(model=network(), data=samples(150), train=loop, directory=tmp_path)
+
+
+def test_a_loop_cannot_hide_that_it_trains_the_global_model() -> None:
+    model = network()
+    with pytest.raises(coppice.Refused, match="first argument"), untrained(Network(model)):  # noqa: SIM117
+        with contextlib.suppress(Exception):
+            loop(model, samples())
 
 
 def test_each_partner_has_its_own_state_of_a_kept_optimiser_and_schedule() -> None:

@@ -73,6 +73,8 @@ class ClientTrainer(ABC):
             try:
                 work = Work(0, [[0] * MIN_SAMPLES], 0.01, parameters, np.ones(len(parameters), bool), False)
                 _, self.samples = self.fitted(work)
+            except Refused:
+                raise
             except Exception as e:
                 at = traceback.extract_tb(e.__traceback__)[-1]
                 where = "" if isinstance(e, ReplyError) else f" ({type(e).__name__} at {at.filename}:{at.lineno})"

@@ -33,9 +33,11 @@ class Bridge:
             raise
         except (KeyboardInterrupt, Refused) as e:
             sentence = str(e) or "Stopped. Start the same script again to continue."
-            if not self.result:
-                raise self.errors.get(sentence) or Refused(sentence) from None
+            if isinstance(e, Refused) and not self.result:
+                raise self.errors.get(sentence) or e from None
             print(sentence, flush=True)
+            if not self.result:
+                raise
         finally:
             if self.asking:
                 self.asking.join()  # leaves the terminal to the script
@@ -164,7 +166,7 @@ def own_score(trainer: Trainer, parameters: Floats) -> Record:
         for test in (trainer.test, trainer.test_own):
             if (tested := test(parameters)) and (found := tested.comparable()):
                 return {**found, "samples": int(tested.samples)}
-    except (Exception, Refused) as e:
+    except Exception as e:
         return {"refused": f"Your script fails with {e!r}.", "reason": "SCRIPT"}
     return {}
 

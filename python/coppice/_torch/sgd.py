@@ -1,6 +1,5 @@
 """Trains with loss= or step=. The run says how: all agents train by the same rules."""
 
-import contextlib
 import itertools
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -103,8 +102,12 @@ class SgdTrainer(TorchTrainer):
         """Computes some samples, so that a mistake shows before others wait for this partner."""
         batch = self.batch(range(min(2, self.samples)), self.data)
         for other in range(2, self.samples, 1 + self.samples // 100):
-            with contextlib.suppress(Exception):  # runs with noise tolerate a sample that cannot be read
+            try:
                 self.batch([0, other], self.data)
+            except Refused:
+                raise
+            except Exception:  # runs with noise tolerate a sample that cannot be read
+                continue
         if self.table:
             batch[0].zero_()  # a refusal is public, and a crafted scaling could make it depend on a cell
         described = "a batch"
@@ -211,7 +214,7 @@ class SgdTrainer(TorchTrainer):
                 randomness.seed(work.round, content(self.data[sample]))
                 gradients, loss = self.run_steps(
                     self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
-            except (Exception, Refused) as e:  # a failure would show that this record is here
+            except Exception as e:  # a failure would show that this record is here
                 reason = f"sample {sample} fails with {e!r}"
                 continue
             gradient = np.where(work.mask, self.network.joined(gradients), 0).astype(np.float64)
