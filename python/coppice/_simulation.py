@@ -3,6 +3,7 @@
 import contextlib
 import copy
 import gc
+import hmac
 import io
 import os
 import shlex
@@ -21,9 +22,10 @@ from torch.optim.optimizer import Optimizer
 from coppice._pipe.bridge import Bridge, floats
 from coppice._pipe.child import Child, Message, Part
 from coppice._privacy.allowed import AllowedSamples, Cohort, is_hugging_face, picked
+from coppice._privacy.randomness import Randomness, drawn, reseed
 from coppice._torch.network import Network
 from coppice._torch.trainer import check_samples
-from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Floats, Record, Trainer
+from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Floats, Record, Trainer, has_epsilon
 from coppice.reading import Reader, SimulatedRun, Traffic
 from coppice.refused import Refused, SuspectModel
 from coppice.table import Table
@@ -88,6 +90,21 @@ def kept_by_script(model: torch.nn.Module) -> list[Any]:
         one for one in found if isinstance(one, LRScheduler) and getattr(one, "optimizer", 0) in optimisers]
 
 
+class Seeds:
+    """Gives each turn of a partner its own random numbers, because the order of the turns differs from run to run.
+
+    A generator's seeds come only from that generator. So one that the script has not seeded stays unpredictable, also
+    for a real run that follows.
+    """
+
+    def __init__(self, *objects: Any) -> None:
+        self.keys = [(generator, drawn(generator)) for generator in Randomness(*objects).generators]
+
+    def begin(self, *turn: object) -> None:
+        for generator, key in self.keys:
+            reseed(generator, hmac.digest(key, repr(turn).encode(), "sha256"))
+
+
 class Partner:
     """Has its own copy of the model, and its own state of the script's optimisers and schedulers."""
 
@@ -104,13 +121,19 @@ class Partner:
         self.states = [(one, copy.deepcopy(vars(one), memo)) for one in kept]
         with contextlib.redirect_stdout(io.StringIO()):  # the original model has had the same warnings
             self.bridge = Bridge(trainer_of(own))
+        self.usable: list[int] = []  # only in a private run without noise
 
     def answer(self, call: Record, arrays: list[Part]) -> Message:
+        if call["type"] == "train" and self.usable:  # Java draws them secretly, and must have no way to seed that
+            places = torch.randint(len(self.usable), np.shape(call["batches"]), device="cpu")
+            call = call | {"batches": np.take(self.usable, places.numpy()).tolist()}
         with contextlib.ExitStack() as restore:
             for one, state in self.states:
                 restore.callback(setattr, one, "__dict__", vars(one))
                 one.__dict__ = state
-            return self.bridge.answer(call, arrays)
+            reply, arrays = self.bridge.answer(call, arrays)
+        self.usable = reply.get("usable", self.usable)
+        return reply, arrays
 
 
 @contextlib.contextmanager
@@ -174,6 +197,7 @@ class Simulation:
         self.partners = partners
         self.has_own_loop = has_own_loop
         self.operator = tester and Bridge(tester)
+        self.seeds = Seeds(tester, *(partner.bridge.trainer for partner in partners.values()))
         self.rounds: dict[int, Record] = {}
         self.run: Record = {}
         self.weights: Floats | None = None
@@ -198,8 +222,12 @@ class Simulation:
             with contextlib.suppress(Refused):  # the failure may be that the script has changed the network
                 self.network.load(before)
             raise
+        finally:
+            self.seeds.begin("the rest of the script")
         assert self.weights is not None
         self.network.load(self.weights)
+        if has_epsilon(self.run["definition"]):
+            print("No seed fixes the noise of differential privacy, so each call gives other weights.", flush=True)
         print(f"To audit it: coppice audit verify --bundle {shlex.quote(os.path.relpath(evidence))}", flush=True)
         traffic = Traffic(self.run["sent"], self.run["received"])
         self.rounds.setdefault(self.run["definition"]["rounds"] - 1, {}).update(traffic._asdict())
@@ -224,6 +252,7 @@ class Simulation:
         if call["type"] == "score" and self.operator and call["to"] == next(iter(self.partners)):
             who = self.operator  # only it has test=, and one partner's doubt is enough
         assert who
+        self.seeds.begin(call["to"], call["type"], call.get("round"))
         try:
             with contextlib.nullcontext() if who is self.operator else untrained(self.network):
                 return who.answer(call, arrays)

@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import random
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,7 @@ from test_training import cross_entropy, network, samples
 
 import coppice
 from coppice._pipe.bridge import floats
-from coppice._simulation import Partner, divided, kept_by_script, untrained
+from coppice._simulation import Partner, Seeds, divided, kept_by_script, untrained
 from coppice._torch.network import Network
 from coppice._torch.own_loop import LoopTrainer
 
@@ -58,6 +59,32 @@ def test_a_loop_cannot_hide_that_it_trains_the_global_model() -> None:
     with pytest.raises(coppice.Refused, match="first argument"), untrained(Network(model)):  # noqa: SIM117
         with contextlib.suppress(Exception):
             loop(model, samples())
+
+
+@pytest.mark.parametrize("drawing", [
+    lambda: torch.manual_seed(0) and (lambda: torch.rand(1).item()),
+    lambda: np.random.seed(0) or (lambda: np.random.rand()),
+    lambda: random.seed(0) or (lambda: random.random()),
+    lambda: functools.partial(lambda own: torch.rand(1, generator=own).item(), torch.Generator().manual_seed(0)),
+    lambda: np.random.default_rng(0).random,
+    lambda: np.random.RandomState(0).rand,
+    lambda: random.Random(0).random])
+def test_a_seed_fixes_each_turn_in_any_order(drawing: Any) -> None:
+    def played(order: list[tuple[str, int]]) -> dict[Any, float]:
+        seeds = Seeds(draw := drawing(), random.SystemRandom())
+        return {turn: seeds.begin(*turn) or draw() for turn in order}
+
+    turns = [("a", 0), ("b", 0), ("a", 1)]
+    assert played(turns) == played(turns[::-1]) and len(set(played(turns).values())) == 3
+
+
+def test_a_simulation_seeds_no_generator_that_the_script_has_left_alone() -> None:
+    def next_number() -> float:
+        torch.manual_seed(0)
+        Seeds().begin("end")
+        return np.random.rand()
+
+    assert next_number() != next_number()
 
 
 def test_each_partner_has_its_own_state_of_a_kept_optimiser_and_schedule() -> None:

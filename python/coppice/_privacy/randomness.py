@@ -23,22 +23,31 @@ class Randomness:
     """The global generators of PyTorch, NumPy and Python, and those that some objects of a script can reach."""
 
     def __init__(self, *objects: Any) -> None:
-        self.own = list(generators(list(objects)))
+        self.generators = [torch.default_generator, np.random, random, *generators(list(objects))]
 
     def seed(self, number: int, record: bytes) -> None:
         """Seeds all of them for a round and the content of a record."""
         seeds = random.Random(hmac.digest(SECRET, b"%d %b" % (number, record), "sha256"))
-        torch.manual_seed(seeds.getrandbits(63))
-        np.random.seed(seeds.getrandbits(32))
-        random.seed(seeds.getrandbits(63))
-        for generator in self.own:
-            seed = seeds.getrandbits(32)
-            if isinstance(generator, torch.Generator):
-                generator.manual_seed(seed)
-            elif isinstance(generator, np.random.Generator):
-                generator.bit_generator.state = type(generator.bit_generator)(seed).state
-            else:
-                generator.seed(seed)
+        for generator in self.generators:
+            reseed(generator, seeds.randbytes(32))
+
+
+def reseed(generator: Any, seed: bytes) -> None:
+    words = np.frombuffer(seed, np.uint32)
+    if isinstance(generator, torch.Generator):
+        seeded: Any = torch if generator is torch.default_generator else generator  # torch also seeds the GPUs
+        seeded.manual_seed(int.from_bytes(seed[:7], "big"))
+    elif isinstance(generator, np.random.Generator):
+        generator.bit_generator.state = type(generator.bit_generator)(words).state
+    else:
+        generator.seed(seed if hasattr(generator, "randbytes") else words)
+
+
+def drawn(generator: Any) -> bytes:
+    """The next 32 random bytes of any kind of generator."""
+    if isinstance(generator, torch.Generator):
+        return bytes(torch.randint(256, (32,), generator=generator, device=generator.device).tolist())
+    return bytes(generator.randbytes(32) if hasattr(generator, "randbytes") else generator.bytes(32))
 
 
 def generators(pending: list[Any]) -> Iterator[Any]:

@@ -55,6 +55,27 @@ def test_coppice_can_train_too() -> None:
     assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
 
 
+def shuffling(model: torch.nn.Module, data: Any) -> None:
+    optimiser = torch.optim.SGD(model.parameters(), 0.2)
+    for inputs, targets in torch.utils.data.DataLoader(data, 10, shuffle=True):
+        optimiser.zero_grad()
+        cross_entropy(model(inputs), targets).backward()
+        optimiser.step()
+
+
+@pytest.mark.parametrize("how", [{"train": shuffling}, {"loss": cross_entropy}])
+def test_a_seed_fixes_the_weights(how: dict[str, Any]) -> None:
+    def simulated() -> tuple[torch.Tensor, float]:
+        torch.manual_seed(0)
+        model = torch.nn.Sequential(torch.nn.Linear(4, 16), torch.nn.Dropout(), torch.nn.Linear(16, 3))
+        coppice.simulate(model=model, data=data, rounds=3, test=lambda _: {"chance": torch.rand(1)}, **how)
+        return torch.nn.utils.parameters_to_vector(model.parameters()), torch.rand(1).item()
+
+    data = [samples()] * 5
+    (first, after_first), (second, after_second) = simulated(), simulated()
+    assert (first - second).abs().max() < 1e-6 and after_first == after_second
+
+
 def test_a_last_model_that_scores_far_worse_than_the_first_is_held_back() -> None:
     model = network()
     first = next(model.parameters()).clone()
@@ -73,7 +94,8 @@ def test_with_noise_a_far_worse_score_only_warns(capfd: pytest.CaptureFixture[st
     coppice.simulate(
         model=model, data=samples(180), loss=cross_entropy, rounds=2, settings={"privacy.epsilon": 8},
         test=lambda tested: {"accuracy": 0.95 if next(tested.parameters()).equal(first) else 0.2})
-    assert "the noise may be too strong" in "".join(capfd.readouterr())
+    said = "".join(capfd.readouterr())
+    assert "the noise may be too strong" in said and "No seed fixes the noise" in said
 
 
 def test_settings_may_be_booleans_and_no_score_is_lost() -> None:

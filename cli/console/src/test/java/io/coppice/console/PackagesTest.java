@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import io.coppice.protocol.privacy.Blinder;
 import io.coppice.run.Algorithm;
 import io.coppice.run.TrainingPlan;
 import io.coppice.testing.Repository;
@@ -74,6 +75,16 @@ class PackagesTest {
             "java\\.(io|nio\\.file|net|time)\\.(?!LocalDate$).*|.*\\.(System|EventLog|PartnerHome|ConsentStore|ConsentPolicy)")
         .orShould()
         .callMethod(LocalDate.class, "now")
+        .check(PRODUCT);
+  }
+
+  @Test
+  void onlyASimulationMakesRoundingPredictable() {
+    noClasses()
+        .that()
+        .doNotHaveSimpleName("ScriptSimulation")
+        .should()
+        .callMethod(Blinder.class, "roundRepeatably")
         .check(PRODUCT);
   }
 

@@ -19,6 +19,7 @@ import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.planner.Overrides;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.privacy.Blinder;
 import io.coppice.protocol.relay.Traffic;
 import io.coppice.relay.Coalition;
 import io.coppice.run.TrainingPlan;
@@ -96,6 +97,7 @@ public final class ScriptSimulation {
    */
   public void play() throws IOException, InterruptedException {
     Overrides settings = settings();
+    Blinder.roundRepeatably(); // training would amplify the differences of random rounding
     Path work = Files.createDirectory(directory.resolve("work")); // fails if any keys could exist
     Coalition coalition = Host.coalition(work.resolve("host"), LOOPBACK + ":" + freePort());
     Host host = Host.start(coalition, Host.Options.TEMPORARY);

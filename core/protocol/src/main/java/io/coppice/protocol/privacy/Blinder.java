@@ -1,6 +1,7 @@
 package io.coppice.protocol.privacy;
 
 import io.coppice.common.aggregation.IntegerSum;
+import io.coppice.common.random.SplitMix64;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.schemas.KeeperKeys;
 import io.coppice.schemas.ShardKind;
@@ -18,6 +19,8 @@ import java.util.Map;
  */
 public final class Blinder {
 
+  private static volatile boolean roundsRepeatably;
+
   private final RunDefinition run;
   private final int round;
 
@@ -25,7 +28,7 @@ public final class Blinder {
    * Seeds stochastic rounding. It is fixed for this update, so that one pad never hides two
    * different roundings of a shard.
    */
-  private final long roundingSeed = new SecureRandom().nextLong();
+  private final long roundingSeed;
 
   private final List<PadSecret> secrets = new ArrayList<>();
   private final List<ByteBuffer> encapsulations = new ArrayList<>();
@@ -37,6 +40,10 @@ public final class Blinder {
   public Blinder(RunDefinition run, Map<String, KeeperKeys> keepers, int round, String agentId) {
     this.run = run;
     this.round = round;
+    roundingSeed =
+        roundsRepeatably
+            ? SplitMix64.seed(SplitMix64.seed(agentId), round)
+            : new SecureRandom().nextLong();
     ByteBuffer definition = run.digestBytes();
     try {
       for (String keeper : run.definition().getPrivacy().getKeepers()) {
@@ -53,6 +60,15 @@ public final class Blinder {
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("The update cannot be blinded: " + e.getMessage(), e);
     }
+  }
+
+  /**
+   * Makes all agents of this process round an update in the same way in every run. Pads stay
+   * secret. Only a process without real partners may call this, because equal rounding would make
+   * the difference of two runs' sums more exact.
+   */
+  public static void roundRepeatably() {
+    roundsRepeatably = true;
   }
 
   /** Whether bytes have the length of an encapsulated secret. */
