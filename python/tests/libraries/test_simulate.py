@@ -131,6 +131,19 @@ def test_a_failure_reaches_the_script_and_leaves_the_model(fail: Any, error: typ
     assert (Network(model).vector() == before).all() and not list(Path("coppice-data").iterdir())
 
 
+def test_a_killed_script_leaves_no_keys_and_no_weights() -> None:
+    script = '''
+import coppice, os, torch
+coppice.simulate(model=torch.nn.Linear(4, 3), data=torch.randn(180, 4), train=lambda *_: os.kill(os.getpid(), 9),
+                 rounds=1, directory="killed")'''
+    # The pipes end when Java has ended, too.
+    assert subprocess.run([sys.executable, "-c", script], capture_output=True).returncode == -signal.SIGKILL
+    deadline = time.monotonic() + 30
+    while os.listdir("killed") != ["coppice.log"]:  # noqa: PTH208
+        assert time.monotonic() < deadline
+        time.sleep(0.1)
+
+
 def test_the_example_fine_tunes_a_pretrained_model(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     import peft
     import transformers

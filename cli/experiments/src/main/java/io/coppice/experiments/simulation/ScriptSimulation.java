@@ -99,6 +99,7 @@ public final class ScriptSimulation {
     Overrides settings = settings();
     Blinder.roundRepeatably(); // training would amplify the differences of random rounding
     Path work = Files.createDirectory(directory.resolve("work")); // fails if any keys could exist
+    deleteAtExit(work, directory.resolve("network.npz"));
     Coalition coalition = Host.coalition(work.resolve("host"), LOOPBACK + ":" + freePort());
     Host host = Host.start(coalition, Host.Options.TEMPORARY);
     EventLog log = host.services().log();
@@ -117,6 +118,17 @@ public final class ScriptSimulation {
     }
     await(names.size() + (tests ? 1 : 0), () -> check(host, run));
     report(log, run);
+  }
+
+  /**
+   * Cleans up after a script that was killed. A shell waits until its input ends with this process,
+   * because the services write files until then, and the broker halts Java if it misses one.
+   */
+  private static void deleteAtExit(Path work, Path network) throws IOException {
+    String script = "read -r line; rm -rf -- \"$@\"";
+    Process shell =
+        new ProcessBuilder("sh", "-c", script, "sh", work.toString(), network.toString()).start();
+    var _ = shell.onExit(); // holds the process, so that no garbage collection closes its input
   }
 
   private Overrides settings() {
