@@ -3,6 +3,7 @@
 import contextlib
 import copy
 import gc
+import hashlib
 import hmac
 import io
 import os
@@ -32,6 +33,7 @@ from coppice.table import Table
 
 MIN_PARTNERS = 3
 OWN_FIGURES = ("round", "density", *Traffic._fields)
+RESULTS: set[bytes] = set()  # the digests of the weights with which simulations have ended
 
 
 def divided(data: Any) -> dict[str, Any]:
@@ -207,6 +209,9 @@ class Simulation:
         first = next(iter(self.partners.values())).bridge.trainer
         before = self.network.vector()
         evidence = directory / "evidence"
+        if hashlib.sha256(before.data).digest() in RESULTS:
+            print("Your model has the weights of an earlier simulation, so this one continues from them. To compare"
+                  " settings, build a new model for each call.", flush=True)
         print(f"Starting a host and {len(self.partners)} partners on this machine.", flush=True)
         try:
             with Child(
@@ -226,6 +231,7 @@ class Simulation:
             self.seeds.begin("the rest of the script")
         assert self.weights is not None
         self.network.load(self.weights)
+        RESULTS.add(hashlib.sha256(self.network.vector().data).digest())
         if has_epsilon(self.run["definition"]):
             print("No seed fixes the noise of differential privacy, so each call gives other weights.", flush=True)
         print(f"To audit it: coppice audit verify --bundle {shlex.quote(os.path.relpath(evidence))}", flush=True)

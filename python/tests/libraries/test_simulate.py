@@ -76,6 +76,15 @@ def test_a_seed_fixes_the_weights(how: dict[str, Any]) -> None:
     assert (first - second).abs().max() < 1e-6 and after_first == after_second
 
 
+def test_a_second_simulation_says_that_it_continues(capfd: pytest.CaptureFixture[str]) -> None:
+    model = torch.nn.Sequential(torch.nn.Linear(4, 64), torch.nn.ReLU(), torch.nn.Linear(64, 3))
+    for is_second in False, True:
+        coppice.simulate(model=model, data=samples(180), train=shuffling, rounds=6, density=0.3 if is_second else 0.5)
+        said = capfd.readouterr().out
+        assert ("continues from them" in said) == ("Your network counts as pruned" in said) == is_second
+    assert "starts with all weights" not in said and "network.npz" not in said
+
+
 def test_a_last_model_that_scores_far_worse_than_the_first_is_held_back() -> None:
     model = network()
     first = next(model.parameters()).clone()

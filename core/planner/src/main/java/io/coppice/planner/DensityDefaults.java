@@ -61,8 +61,8 @@ final class DensityDefaults {
           Diagnostic.info(
               "The run starts with all weights, because %s, and a sparse start harms trained ones. On untrained weights, --pruning probe saves more traffic.",
               InitialWeights.of(draft, run) == InitialWeights.TRAINED
-                  ? "the file has trained or frozen weights"
-                  : "the file does not show whether they are trained"));
+                  ? "the network has trained or frozen weights"
+                  : "Coppice cannot tell whether they are trained"));
     }
     if (draft.given().has(START_DENSITY) && draft.continues()) {
       throw UserError.badInput(
@@ -139,14 +139,14 @@ final class DensityDefaults {
       draft.tell(
           Diagnostic.warning(
               "sparse-start-of-trained-weights",
-              "The file has trained or frozen weights, and pruning before the training can cost them much accuracy. Freezing layers usually saves more traffic (docs/pytorch.md)."));
+              "The network has trained or frozen weights, and pruning before the training can cost them much accuracy. Freezing layers usually saves more traffic (docs/pytorch.md)."));
     } else if (weights != InitialWeights.TRAINED) {
       draft.tell(
           Diagnostic.info(
               "%s. If they are trained, use --pruning magnitude.",
               weights == InitialWeights.UNTRAINED
-                  ? "The file's weights look untrained, so they are pruned before the first round"
-                  : "The file's weights are pruned and rescaled as if they were untrained"));
+                  ? "The initial weights look untrained, so they are pruned before the first round"
+                  : "The initial weights are pruned and rescaled as if they were untrained"));
     }
   }
 }

@@ -143,8 +143,8 @@ final class NetworkFile {
     if (density < 1) {
       return Optional.of(
           Diagnostic.info(
-              "%s counts as pruned, so the run starts at density %s. Its zeros stay zero, unless the pruning policy regrows them. If they are to learn, replace them by 1e-12.",
-              file.get().getFileName(), Figures.decimals(density, 4)));
+              "Your network counts as pruned, so the run starts at density %s. Its zeros stay zero, unless the pruning policy regrows them. If they are to learn, replace them by 1e-12.",
+              Figures.decimals(density, 4)));
     }
     Weights initial = draft.weights().orElseThrow();
     List<String> withZeros = new ArrayList<>();
@@ -164,10 +164,8 @@ final class NetworkFile {
         ? Optional.empty()
         : Optional.of(
             Diagnostic.info(
-                "%s has %s, in %s. They learn like all other weights, because most of its layers are not pruned.",
-                file.get().getFileName(),
-                Figures.count(zeros, "zero weight"),
-                Figures.list(withZeros, 3)));
+                "Your network has %s, in %s. They learn like all other weights, because most of its layers are not pruned.",
+                Figures.count(zeros, "zero weight"), Figures.list(withZeros, 3)));
   }
 
   static void checkFits(Shape found, int classes, boolean isNumbered, Path file) {
