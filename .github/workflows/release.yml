@@ -103,7 +103,6 @@ jobs:
       - run: deploy/release/archives
       - run: deploy/release/try-archives demo
       - run: deploy/release/try-archives coalition
-      - run: deploy/release/python
       - uses: actions/upload-artifact@v4
         with:
           name: release-${{ matrix.machine }}
@@ -125,12 +124,19 @@ jobs:
   python:
     needs: [github, macos]
     if: ${{ !cancelled() && needs.github.result == 'success' && vars.RELEASE_PYPI == 'true' }}
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix: # a Mac gets a wheel only if the archives for macOS have passed their tests
+        machine: >-
+          ${{ fromJSON(needs.macos.result == 'success'
+          && '["ubuntu-24.04", "ubuntu-24.04-arm", "macos-15", "macos-15-intel"]'
+          || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
+    runs-on: ${{ matrix.machine }}
     environment: release
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
-        with: {pattern: release-*, merge-multiple: true, path: target/release}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: 25, check-latest: true}
       - run: deploy/release/python --push
         env:
           TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
