@@ -49,9 +49,12 @@ def test_the_first_script_of_the_guide(root: Path, monkeypatch: pytest.MonkeyPat
     subprocess.run([command, "audit", "verify", "--bundle", run.directory, "--model", "trained.npz"], check=True)
 
 
-def test_coppice_can_train_too() -> None:
+def test_coppice_can_train_too(capfd: pytest.CaptureFixture[str]) -> None:
     data = [samples(count) for count in (60, 70, 80, 90)]
-    run = coppice.simulate(model=network(), data=data, loss=cross_entropy, test=samples(), rounds=4)
+    run = coppice.simulate(
+        model=network(), data=data, loss=cross_entropy, test=samples(), rounds=4,
+        settings={"privacy.keepers": "[partner-1, partner-2]"})
+    assert "not agreed" not in capfd.readouterr().out  # the others rely on these keepers without a question
     assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
 
 
