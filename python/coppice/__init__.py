@@ -128,7 +128,7 @@ def simulate(
 
     The partners take turns, each with its own copy of the model. In the end, the model has the verified weights of the
     last round. After an error or Ctrl-C, it has those from before the call. If you seed your random generators first,
-    as with torch.manual_seed, the result repeats, apart from rounding and the noise of differential privacy.
+    as with torch.manual_seed, the result repeats, apart from the noise of differential privacy.
 
     Args:
         model: Any network. Frozen parameters are not sent.
