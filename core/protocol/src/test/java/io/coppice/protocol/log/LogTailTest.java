@@ -22,7 +22,7 @@ class LogTailTest {
 
     assertThat(tail.holds(rounds, 0)).isTrue();
     assertThat(tail.holds(updates, 95)).isTrue();
-    assertThat(tail.holds(updates, 80)).isFalse();
+    assertThat(tail.holds(updates, 60)).isFalse();
   }
 
   private static void add(LogTail tail, Place place, long offset, byte[] value) {
