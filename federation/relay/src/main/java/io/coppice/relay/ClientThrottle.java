@@ -58,7 +58,7 @@ import javax.net.ssl.SSLParameters;
  *
  * CPU time is limited by a leaky bucket: everything that a client does has a price, which moves its
  * "due" time forward, and its next read or request waits until then. So a flood slows down only its
- * sender. Partners pay less while the relay has SpareTime, but never for handshakes or for repeating a write. Closing a connection is always safe, because clients retry every request.
+ * sender. While the relay has spare time, partners pay less for the bytes that they move. Closing a connection is always safe, because clients retry every request.
  */
 final class ClientThrottle implements NettyServerCustomizer {
 
@@ -247,7 +247,7 @@ final class ClientThrottle implements NettyServerCustomizer {
         long start = THREADS.getCurrentThreadCpuTime();
         context.fireChannelRead(encrypted);
         // The first reads after a start load classes, which is not the client's fault.
-        payForTransfer(Math.min(5 * (THREADS.getCurrentThreadCpuTime() - start), SLACK / 10));
+        pay(Math.min(5 * (THREADS.getCurrentThreadCpuTime() - start), SLACK / 10));
       }
     }
 
@@ -295,9 +295,8 @@ final class ClientThrottle implements NettyServerCustomizer {
       } else if (client.pool == strangers) {
         pay(isPost ? SIGNATURE : TURN);
       } else {
-        boolean searches = head.headers().contains(RelayClient.REPEATED_HEADER) && isPost;
-        pay((searches ? SEARCH - TURN : 0) + (wasStranger ? takeOverHandshake() : 0));
-        payForTransfer(TURN);
+        long price = head.headers().contains(RelayClient.REPEATED_HEADER) && isPost ? SEARCH : TURN;
+        pay(price + (wasStranger ? takeOverHandshake() : 0));
       }
       return REQUEST.matcher(head.method() + " " + head.uri()).matches();
     }
@@ -330,7 +329,7 @@ final class ClientThrottle implements NettyServerCustomizer {
         context.close();
         return;
       }
-      payForTransfer(length * UPLOAD);
+      payForBytes(length * UPLOAD);
       received += length;
       try {
         if (isUpload && upload == null && failure == null) {
@@ -406,20 +405,24 @@ final class ClientThrottle implements NettyServerCustomizer {
     }
 
     private void pay(long nanos) {
-      synchronized (ClientThrottle.this) {
-        client.due = Math.max(client.due, System.nanoTime() - SLACK) + nanos / CORES;
-        due = client.due;
-        paid += client == address ? nanos / CORES : 0;
-      }
+      pay(nanos, false);
     }
 
-    /** Like {@link #pay}, for work that may use the relay's spare time. */
-    private void payForTransfer(long nanos) {
+    private void payForBytes(long nanos) {
+      pay(nanos, true);
+    }
+
+    private void pay(long nanos, boolean mayUseSpareTime) {
       synchronized (ClientThrottle.this) {
-        pay(
-            client.pool == strangers
-                ? nanos
-                : CORES * client.usage.charge(nanos / CORES, System.nanoTime()));
+        long now = System.nanoTime();
+        long price = nanos / CORES;
+        if (client.pool != strangers) {
+          long lowered = client.usage.charge(price, now);
+          price = mayUseSpareTime ? lowered : price;
+        }
+        client.due = Math.max(client.due, now - SLACK) + price;
+        due = client.due;
+        paid += client == address ? price : 0;
       }
     }
 
@@ -432,14 +435,19 @@ final class ClientThrottle implements NettyServerCustomizer {
           client.bytes += more;
           bytes += more;
         }
-        payForTransfer(more * BYTE); // a refused answer has cost work, too
+        payForBytes(more * BYTE); // a refused answer has cost work, too
         return fits;
       }
     }
 
     /** Charges for bytes of the log that were read. */
     void scanned(long more) {
-      payForTransfer(more * SCAN);
+      payForBytes(more * SCAN);
+    }
+
+    /** Charges for bytes of the log that were searched for a repeated write. */
+    void searched(long more) {
+      pay(more * SCAN);
     }
 
     /** Charges for reading a stored upload again, at the full price for sending it. */

@@ -3,15 +3,18 @@ package io.coppice.relay;
 import java.time.Duration;
 
 /**
- * Lowers the relay's prices while only partners that exceed their share use it. As soon as another
- * partner is active, they pay in full again, so that a flood cannot delay it. Not thread-safe.
+ * Lowers the relay's prices for bytes while only partners that exceed their share use it. As soon
+ * as another partner is active, they pay in full again, so that a flood cannot delay it. Not
+ * thread-safe.
  *
  * <p>All times are those of {@link System#nanoTime}.
  */
 final class SpareTime {
 
-  /** Full prices are about this many times what the work takes. */
-  static final int DISCOUNT = 8;
+  /**
+   * The lowered prices still exceed the work, so that a flood leaves time for the host's services.
+   */
+  static final int DISCOUNT = 4;
 
   /** How long a partner within its share counts as active. It covers the gaps of a dialogue. */
   static final long ACTIVE = Duration.ofMillis(250).toNanos();

@@ -310,7 +310,7 @@ final class Writes implements AutoCloseable {
     Map<Place, Long> end = reads.offsets(partner, place, RecordSource.END);
     while (next.get(record.place()) < end.get(record.place())) {
       RecordSource.Fetched fetched = reads.fetch(partner, next, POLL);
-      payer.scanned(Deliveries.bytes(fetched));
+      payer.searched(Deliveries.bytes(fetched));
       for (Entry entry : fetched.entries()) {
         if (record.matches(entry)) {
           return Optional.of(entry);
