@@ -7,6 +7,9 @@ import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import org.apache.kafka.common.errors.InterruptException;
 import org.slf4j.Logger;
@@ -29,6 +32,12 @@ public final class SharedReader implements AutoCloseable {
 
   private static final Map<Address, SharedReader> OPEN = new ConcurrentHashMap<>();
 
+  /** After this wait for the shared lookups, a reader opens its own connection. */
+  private static final Duration MAX_QUEUE_TIME = Duration.ofMillis(500);
+
+  /** During an outage of the brokers, the thread may need a minute to end. */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
+
   private final Address address;
   private final LogTail tail;
   private final Thread thread;
@@ -38,6 +47,8 @@ public final class SharedReader implements AutoCloseable {
    * the lookups.
    */
   private final RecordSource lookups;
+
+  private final Lock lookingUp = new ReentrantLock(true);
 
   private volatile boolean isClosed;
 
@@ -72,18 +83,21 @@ public final class SharedReader implements AutoCloseable {
       LOG.warn("The shared reader has failed, so each reader fetches for itself", e);
     } finally {
       isClosed = true;
+      lookingUp.lock();
+      try {
+        lookups.close();
+      } finally {
+        lookingUp.unlock();
+      }
     }
   }
 
   @Override
   public void close() {
     OPEN.remove(address, this);
-    synchronized (this) {
-      isClosed = true;
-      lookups.close();
-    }
+    isClosed = true;
     try {
-      thread.join();
+      thread.join(CLOSE_TIMEOUT);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -109,9 +123,20 @@ public final class SharedReader implements AutoCloseable {
     }
 
     private <V> V lookUp(Function<RecordSource, V> question) {
-      synchronized (SharedReader.this) {
-        return question.apply(isClosed ? own() : lookups);
+      try {
+        if (own == null && lookingUp.tryLock(MAX_QUEUE_TIME.toNanos(), TimeUnit.NANOSECONDS)) {
+          try {
+            if (!isClosed) {
+              return question.apply(lookups);
+            }
+          } finally {
+            lookingUp.unlock();
+          }
+        }
+      } catch (InterruptedException e) {
+        throw new InterruptException(e);
       }
+      return question.apply(own());
     }
 
     @Override

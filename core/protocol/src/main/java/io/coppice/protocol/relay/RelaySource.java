@@ -144,6 +144,9 @@ final class RelaySource implements RecordSource {
       Fetched fetched = open.get(atMost.toMillis(), TimeUnit.MILLISECONDS);
       open = null;
       lag = fetched.lag();
+      if (fetched.next().equals(from)) {
+        relay.arrivals().ifPresent(Arrivals::signal); // so that the reader polls again at once
+      }
       return fetched;
     } catch (TimeoutException e) {
       return new Fetched(List.of(), from, lag);
