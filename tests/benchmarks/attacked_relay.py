@@ -59,7 +59,8 @@ def avro_text(text):
 def redeem(coppice, name):
     """Lets 'coppice join' make a partner's key and redeem its invitation."""
     command = [coppice, "join", f"{name}.invitation", "--data", HOME / "data/breast-cancer/breast-cancer.csv"]
-    with subprocess.Popen([*command, "--noise", "optional"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as join:
+    command += ["--noise", "optional"]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as join:
         while join.poll() is None and not pathlib.Path(name, "relay.properties").exists():
             time.sleep(0.1)
         join.kill()

@@ -39,6 +39,8 @@ class ArchiveScriptsTest {
         """
         mkdir -p 'my coppice/jre/bin' && cd 'my coppice'
         cp -R "$SOURCES/coppice" "$SOURCES/cli/console/jvm" .
+        # This machine may be too small for a real dump.
+        grep -v 'if is_confined' "$SOURCES/cli/console/jvm/archive-classes" > jvm/archive-classes
         touch -t 202001010000 coppice.jar
         echo 25.0.1 > jre/release
         cat > jre/bin/java <<'END'
