@@ -4,6 +4,7 @@ import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.Topic;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -11,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.common.errors.InterruptException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,9 +26,12 @@ public final class SharedReader implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(SharedReader.class);
 
-  private record Address(String brokers, String topicPrefix) {
-    Address(ClusterConfig cluster) {
-      this(cluster.bootstrapServers(), cluster.topicPrefix());
+  /** Readers with other client properties, such as another login, must fetch for themselves. */
+  private record Address(String brokers, String topicPrefix, Map<String, String> properties) {
+    static Address of(ClusterConfig cluster) {
+      Map<String, String> properties = new HashMap<>(cluster.clientProperties());
+      properties.remove(ConsumerConfig.FETCH_MAX_WAIT_MS_CONFIG);
+      return new Address(cluster.bootstrapServers(), cluster.topicPrefix(), properties);
     }
   }
 
@@ -58,7 +63,7 @@ public final class SharedReader implements AutoCloseable {
    * @param cluster reached directly, not through a relay
    */
   public SharedReader(ClusterConfig cluster) {
-    address = new Address(cluster);
+    address = Address.of(cluster);
     lookups = new KafkaSource(cluster);
     try {
       tail = LogTail.atEnd(lookups);
@@ -72,7 +77,7 @@ public final class SharedReader implements AutoCloseable {
 
   /** A source for one reader; empty unless the log has a shared reader now. */
   static Optional<RecordSource> source(ClusterConfig cluster) {
-    return Optional.ofNullable(OPEN.get(new Address(cluster)))
+    return Optional.ofNullable(OPEN.get(Address.of(cluster)))
         .map(shared -> shared.new Source(cluster));
   }
 
