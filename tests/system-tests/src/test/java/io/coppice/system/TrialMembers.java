@@ -1,5 +1,7 @@
 package io.coppice.system;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
 import io.coppice.agent.AgentProgram;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.Terms;
@@ -11,6 +13,7 @@ import io.coppice.service.Program;
 import io.coppice.service.Service;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -25,6 +28,10 @@ final class TrialMembers {
   private TrialMembers() {}
 
   public static void main(String... arguments) {
+    // Tests wait for the lines that the real command logs.
+    ((Logger) LoggerFactory.getLogger("io.coppice")).setLevel(Level.INFO);
+    Logger root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
+    root.iteratorForAppenders().forEachRemaining(appender -> appender.clearAllFilters());
     CommandLine commands =
         new CommandLine(new TrialMembers())
             .addSubcommand(new AgentProgram(Terms.TRIAL))
