@@ -58,7 +58,8 @@ import javax.net.ssl.SSLParameters;
  *
  * CPU time is limited by a leaky bucket: everything that a client does has a price, which moves its
  * "due" time forward, and its next read or request waits until then. So a flood slows down only its
- * sender. While the relay has spare time, partners pay less for the bytes that they move. Closing a connection is always safe, because clients retry every request.
+ * sender. While the relay has spare time, partners pay less for the bytes that they move. Closing
+ * a connection is always safe, because clients retry every request.
  */
 final class ClientThrottle implements NettyServerCustomizer {
 
