@@ -7,7 +7,10 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.SumReceipt;
 import java.nio.ByteBuffer;
 import java.security.PrivateKey;
+import java.time.Duration;
 import java.time.InstantSource;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -23,7 +26,7 @@ public final class LiveVerifier implements AutoCloseable {
    * The keeper for which a verifier recomputes a share of each sum.
    *
    * @param publish returns once the receipt is in the log
-   * @param isStopped ends a wait for other receipts with an {@link InterruptedException}
+   * @param isStopped ends a wait for records with an {@link InterruptedException}
    */
   public record Keeper(
       String name,
@@ -35,6 +38,9 @@ public final class LiveVerifier implements AutoCloseable {
   private interface Step {
     void take() throws InterruptedException;
   }
+
+  private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
+  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(30);
 
   private final EventLog log;
   private final TrainingPlan run;
@@ -62,7 +68,8 @@ public final class LiveVerifier implements AutoCloseable {
   }
 
   /**
-   * Verifies everything before a round. The log must hold all of it.
+   * Verifies everything before a round. The rounds must be closed. It waits for missing aggregates
+   * and masks, unless the ledger has continued without them.
    *
    * @param waits whether the receipts of the round before may still come
    * @return the first violation, in one sentence; empty if there is none
@@ -87,16 +94,52 @@ public final class LiveVerifier implements AutoCloseable {
   }
 
   private Optional<String> attempt(int round, Step step) throws InterruptedException {
-    try {
-      if (pass == null) {
-        open(round);
+    for (Duration pause = FIRST_PAUSE;
+        ;
+        pause = Collections.min(List.of(pause.multipliedBy(2), LONGEST_PAUSE))) {
+      try {
+        if (completes(round, step)) {
+          return Optional.empty();
+        }
+      } catch (Violation | UnreadableLogException found) {
+        return forgetStoredModel() ? attempt(round, step) : Optional.of(found.getMessage());
       }
-      evidence.refresh();
-      step.take();
-      return Optional.empty();
-    } catch (Violation | Pending | UnreadableLogException found) {
-      return forgetStoredModel() ? attempt(round, step) : Optional.of(found.getMessage());
+      discardPass(); // it has stopped in the middle of a round
+      sleep(pause);
     }
+  }
+
+  /**
+   * Returns false if a record is missing that the run may still write. For example, a round's
+   * validation sums can become visible later than its deltas.
+   */
+  private boolean completes(int round, Step step) throws InterruptedException {
+    if (pass == null) {
+      open(round);
+    }
+    evidence.refresh();
+    try {
+      step.take();
+      return true;
+    } catch (Pending missing) {
+      pass.checkMayStillCome(missing);
+      return false;
+    }
+  }
+
+  private void sleep(Duration pause) throws InterruptedException {
+    for (long left = pause.dividedBy(FIRST_PAUSE); left > 0; left--) {
+      if (keeper.filter(own -> own.isStopped().getAsBoolean()).isPresent()) {
+        throw new InterruptedException("The keeper is stopped.");
+      }
+      Thread.sleep(FIRST_PAUSE);
+    }
+  }
+
+  private void discardPass() {
+    close();
+    pass = null;
+    evidence = null;
   }
 
   private void open(int round) {
@@ -122,9 +165,7 @@ public final class LiveVerifier implements AutoCloseable {
     if (!hasResumed) {
       return false;
     }
-    close();
-    pass = null;
-    evidence = null;
+    discardPass();
     mayResume = false;
     hasResumed = false;
     return true;

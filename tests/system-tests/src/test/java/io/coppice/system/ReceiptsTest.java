@@ -18,6 +18,7 @@ import io.coppice.protocol.log.Transport;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
+import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.MetricEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RecordSerde;
@@ -70,7 +71,8 @@ class ReceiptsTest {
   private static RoundClosed closed;
   private static MemoryEvidence genuine;
 
-  private MemoryEvidence log = genuine.copy();
+  private volatile MemoryEvidence log = genuine.copy();
+  private Consumer<Topic> afterHiding = _ -> {};
   private final AtomicLong updateBytesRead = new AtomicLong();
 
   @BeforeAll
@@ -128,6 +130,24 @@ class ReceiptsTest {
 
     assertThat(keep("east", signed)).isEmpty();
     assertThat(signed).isEmpty();
+  }
+
+  /** A keeper starts to verify once it sees a round's deltas. Other sums may come later. */
+  @Test
+  void aKeeperWaitsForALateSumUnlessTheLedgerHasContinued() throws Exception {
+    LogRecord late = log.all(Topic.AGGREGATES).getLast();
+    log.remove(late);
+    assertThat(keep("east", new ArrayList<>()).orElseThrow()).contains("shards are missing");
+
+    log.remove(log.all(Topic.ROUNDS).getLast());
+    afterHiding =
+        topic -> {
+          if (topic == late.topic()) {
+            log = genuine.copy();
+            log.remove(log.all(Topic.ROUNDS).getLast());
+          }
+        };
+    assertThat(keep("east", new ArrayList<>())).isEmpty();
   }
 
   @ParameterizedTest
@@ -252,9 +272,14 @@ class ReceiptsTest {
     if (topic == Topic.UPDATES) {
       updateBytesRead.addAndGet(real.value().length);
     }
-    return log.readFrom(run, topic, real.partition(), real.offset())
-        .next()
-        .filter(record -> record.offset() == real.offset())
+    Optional<LogRecord> shown =
+        log.readFrom(run, topic, real.partition(), real.offset())
+            .next()
+            .filter(record -> record.offset() == real.offset());
+    if (shown.isEmpty() && LogKeys.isOfRun(real.key(), run.id())) {
+      afterHiding.accept(topic);
+    }
+    return shown
         .map(record -> encode(topic, record.value()))
         .map(
             value ->
