@@ -40,6 +40,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -65,6 +66,10 @@ public final class TrainingDefaults {
   private static final int SHORT_RUN = 30;
   static final int DEFAULT_ROUNDS = 50;
   private static final double LARGEST_DECAY = 0.03;
+
+  /** Owners who accept LeNet-5 are not asked about these networks. */
+  private static final Set<String> SMALLER_THAN_LENET =
+      Set.of(Architecture.TINY, Architecture.MEDIUM);
 
   /** The longest side, in pixels, of images that suit the tiny network. */
   private static final int SMALL_IMAGE = 32;
@@ -353,7 +358,7 @@ public final class TrainingDefaults {
                 usualNetwork.equals(Architecture.CONV1D)
                     ? List.of(usualNetwork, "mlp")
                     : List.of(usualNetwork),
-                network.replace(Architecture.TINY, "lenet5")));
+                SMALLER_THAN_LENET.contains(network) ? "lenet5" : network));
     Usual own = chosen.getOrDefault(setting, fallback);
     // Large sets of images keep the general defaults.
     return areImages ? own.or(fallback) : own;

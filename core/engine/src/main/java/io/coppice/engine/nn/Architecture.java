@@ -18,6 +18,9 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
   /** The network for small images that are learned from scratch. */
   public static final String TINY = "tiny";
 
+  /** The next larger network for small images. */
+  public static final String MEDIUM = "medium";
+
   /** The one-dimensional convolutional network for windows of time series, and for signals. */
   public static final String CONV1D = "conv1d";
 

@@ -27,6 +27,8 @@ class ArchitectureTest {
     "resnet18, 3, 168, 100, 11046080, 11227812, 9600",
     "lenet5, 1, 28, 10, 61470, 61706, 0",
     "lenet5, 1, 32, 10, 61470, 61706, 0",
+    "medium, 1, 28, 62, 34096, 34222, 0",
+    "medium, 3, 32, 10, 15688, 15762, 0",
     "mlp, 1, 28, 10, 266200, 266610, 0"
   })
   void networksHaveThePublishedSizes(
@@ -108,7 +110,7 @@ class ArchitectureTest {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
             "There is no network \"resnet\"; choose from conv1d, conv2, conv2-paper, conv4, lenet5, logistic,"
-                + " mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper.");
+                + " medium, mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper.");
   }
 
   @Test
