@@ -104,6 +104,11 @@ public final class LiveVerifier implements AutoCloseable {
       } catch (Violation | UnreadableLogException found) {
         return forgetStoredModel() ? attempt(round, step) : Optional.of(found.getMessage());
       }
+      if (pause.equals(LONGEST_PAUSE)) {
+        evidence.tellProgress(
+            "Run %s is waiting for the operator's services to publish a missing sum or mask."
+                .formatted(run.id()));
+      }
       discardPass(); // it has stopped in the middle of a round
       sleep(pause);
     }
