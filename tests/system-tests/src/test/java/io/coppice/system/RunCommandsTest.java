@@ -150,6 +150,8 @@ class RunCommandsTest {
 
     assertThat(run("status", "sparse").out())
         .startsWith("Run sparse waits for agents: 0 of 2 have joined.");
+    assertThat(run("resume", "sparse").out().strip())
+        .isEqualTo("Run sparse starts as soon as it has its quorum of 2 agents. So far, it has 0.");
     cluster.startAgent(sparse, "b-2");
     cluster.startAgent(sparse, "b-3");
     cluster.startAgent(plain, "c-4");

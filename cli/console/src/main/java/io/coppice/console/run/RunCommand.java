@@ -87,9 +87,14 @@ public final class RunCommand {
         "",
         (view, out) -> {
           int expected = view.run().definition().getParticipation().getExpectedAgents();
+          int quorum = view.run().definition().getParticipation().getQuorum();
           int there = view.agents().size();
           if (view.refusal(RunAction.RESUME, "").isEmpty()) {
             out.printf("Run %s is resumed. %s.%n", view.run().id(), RunStatus.of(view));
+          } else if (view.standing() == RunView.Standing.WAITING && there < quorum) {
+            out.printf(
+                "Run %s starts as soon as it has its quorum of %s. So far, it has %d.%n",
+                view.run().id(), Figures.count(quorum, "agent"), there);
           } else if (view.standing() == RunView.Standing.WAITING && there < expected) {
             out.printf("Run %s starts with %d of %d agents.%n", view.run().id(), there, expected);
           } else {
