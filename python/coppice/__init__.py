@@ -68,7 +68,7 @@ def join(
         device: Where to train, such as "cuda". By default, the model stays where it is.
         test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
             instead. The scores are printed. In private runs, they never leave this machine.
-        client: Instead of all these, your ClientApp or NumPyClient of Flower.
+        client: Instead of all these, your ClientApp or NumPyClient of Flower. It rules out differential privacy.
         run_config: For a ClientApp, values that differ from those in its pyproject.toml.
         node_config: For a ClientApp, such as {"partition-id": 0, "num-partitions": 3}.
         run: The id of the run whose weights you want.
@@ -76,7 +76,7 @@ def join(
             the same data in open and private runs, because that can expose the other partners, too.
         max_epsilon: How much all runs with differential privacy together may reveal about one sample, such as 8 or
             "none". With "8 always", you also stay away from runs without noise. Later starts remember it. By default,
-            you are asked.
+            you join runs without noise, and are asked for a budget when a run with noise needs one.
         keeper: False runs no keeper in new runs. That saves traffic, but you rely on the other keepers. Later starts
             remember it.
         quorum: Accepts runs without noise that continue with only so many partners, although others may then learn
@@ -105,7 +105,7 @@ def join(
     with _restored_if_suspect(model):
         return Bridge(trainer).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
-            ownLoop=train is not None, buffers=list(trainer.buffers),
+            ownLoop=train is not None or client is not None, buffers=list(trainer.buffers),
             keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
 

@@ -438,7 +438,7 @@ public final class PartnerNode implements AutoCloseable {
         if (trainer.filter(Trainer::hasOwnLoop).isPresent()
             && setup.consent().state().terms().requiresNoise()) {
           throw UserError.badInput(
-              "You require differential privacy, which your own loop cannot give: pass loss= instead of train=.");
+              "You require differential privacy, which your own loop cannot give: pass loss= instead of train= or client=.");
         }
         Connection relay = connect(setup, member, aboutData);
         var _ = relay.list().look(); // before any question that it may answer

@@ -198,7 +198,7 @@ final class Questions {
     if (trainer.hasOwnLoop() && !home.answer(PartnerHome.OWN_LOOP).orElse(false)) {
       if (!isYes(new Question.OwnLoop())) {
         throw UserError.failed(
-            "No data were sent. To keep these protections, pass loss= instead of train=.");
+            "No data were sent. To keep these protections, pass loss= instead of train= or client=.");
       }
       home.remember(PartnerHome.OWN_LOOP, true);
     }

@@ -401,7 +401,7 @@ public final class TerminalApprover implements Approver {
     out.println(
         """
 
-        Your script trains with its own loop (train=). You lose these protections of loss=:
+        Your script trains with its own loop (train= or client=). You lose these protections of loss=:
           * Coppice cannot add differential privacy, so you only take part in runs without it.
           * It cannot limit your batches and learning rate. Few or small batches, a large rate, or a
             sampler that repeats rare samples can make the sum of updates show single samples.

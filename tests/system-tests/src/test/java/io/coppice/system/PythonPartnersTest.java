@@ -82,6 +82,9 @@ class PythonPartnersTest {
   /** The words, the consent and the trust in initial weights. */
   private static final String ANSWERS = "y\ny\ny\n";
 
+  /** The owner of a Flower client is also asked about its own loop. */
+  private static final String CLIENT_ANSWERS = ANSWERS + "y\n";
+
   private final List<Process> scripts = new ArrayList<>();
   @TempDir private Path directory;
   private LocalCluster cluster;
@@ -254,7 +257,7 @@ class PythonPartnersTest {
   void scriptReliesOnOtherKeepersOnlyAfterAYes() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of(), "a", "b");
-    count(Map.of("ANSWERS", ANSWERS + "n\n"), "c");
+    count(Map.of("ANSWERS", CLIENT_ANSWERS + "n\n"), "c");
     TrainingPlan run = counting("relying", 2, "rounds=2", "privacy.keepers=[a, b]");
     awaitAbsence(run, "c-agent", AbsenceReason.DECLINED);
     Process script = scripts.removeLast();
@@ -267,7 +270,10 @@ class PythonPartnersTest {
     count(Map.of("ANSWERS", "y\n"), "c");
 
     finish(run);
-    assertThat(output("c")).contains("The keepers a, b together").endsWith("counted to 2\n");
+    assertThat(output("c"))
+        .containsOnlyOnce("You lose these protections")
+        .contains("The keepers a, b together")
+        .endsWith("counted to 2\n");
     assertThat(directory.resolve("c/c/keeper")).isEmptyDirectory();
   }
 
@@ -360,7 +366,7 @@ class PythonPartnersTest {
   void anAccidentReachesNoSoundScriptUntilItsOwnerAcceptsIt() throws Exception {
     assertThat(start("operator", COUNTING, Map.of(), "save").waitFor()).isZero();
     count(Map.of(), "a");
-    count(Map.of("ANSWERS", ANSWERS + "y\n"), "b");
+    count(Map.of("ANSWERS", CLIENT_ANSWERS + "y\n"), "b");
     count(Map.of("FAULTY_ROUND", "0", "HELD_ROUND", "0"), "c");
     TrainingPlan first = counting("spoilt", 2, "rounds=1", "privacy.keepers=[a, c]");
     cluster.await(
@@ -687,8 +693,9 @@ class PythonPartnersTest {
     builder.environment().put("COPPICE_JAVA_OPTS", String.join(" ", JavaProcess.QUICK_START));
     builder.environment().putAll(environment);
     Process process = builder.start();
+    String usual = script.equals(COUNTING) ? CLIENT_ANSWERS : ANSWERS;
     try (OutputStream answers = process.getOutputStream()) {
-      answers.write(environment.getOrDefault("ANSWERS", ANSWERS).getBytes(StandardCharsets.UTF_8));
+      answers.write(environment.getOrDefault("ANSWERS", usual).getBytes(StandardCharsets.UTF_8));
     }
     scripts.add(process);
     return process;

@@ -208,7 +208,7 @@ class RestoredDiskTest extends CoalitionStory {
       for (String name : List.of("a", "b", "c")) {
         String invitation = operator.file(name + ".invitation").toString();
         scripts.add(all.start(python.toString(), script, invitation, "2", "wanted"));
-        scripts.getLast().answer("y", "y", "y");
+        scripts.getLast().answer("y", "y", "y", "y");
       }
       scripts.forEach(running -> running.await("Waiting for run wanted"));
       String options = "--pruning none --model " + all.file("2.npz") + " --run ";

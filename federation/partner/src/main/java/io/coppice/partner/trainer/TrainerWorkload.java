@@ -63,7 +63,7 @@ public final class TrainerWorkload implements Workload {
     if (trainer.hasOwnLoop() && run.hasDifferentialPrivacy()) {
       throw unfit(
           run,
-          "it has differential privacy, which must clip each sample's gradient. Your own loop cannot do that, so pass loss= instead of train=.");
+          "it has differential privacy, which must clip each sample's gradient. Your own loop cannot do that, so pass loss= instead of train= or client=.");
     }
     if (!run.algorithm().equals(Algorithm.byDefault(run.hasDifferentialPrivacy()))) {
       throw unfit(
