@@ -87,12 +87,13 @@ class TailProcessTest {
   @Test
   void followShowsOnlyNewRecordsAndEndsOnASignal() {
     try (JavaProcess tail = start("--follow")) {
+      assertThat(tail.awaitLine("")).startsWith("Waiting for new records.");
       assertThat(tail.awaitLine(""))
           .contains("internal.ticks-0@", "Tick")
           .doesNotEndWith("round 0");
       tail.awaitLine("Tick");
       assertThat(tail.terminate()).isEqualTo(SIGTERM_EXIT);
-      assertThat(tail.output().lines()).allMatch(line -> line.contains("Tick"));
+      assertThat(tail.output().lines().skip(1)).allMatch(line -> line.contains("Tick"));
     }
   }
 

@@ -71,8 +71,11 @@ public final class TailCommand extends Subcommand {
     try (StopSignal stop = new StopSignal();
         OpenLog open = follow ? stop.untilThere(err, log::open) : log.open();
         LogReader reader = open.log().reader()) {
-      long since = follow && !fromBeginning ? RecordSource.END : RecordSource.START;
-      LogTail tail = new LogTail(reader, topics, since);
+      boolean skipsOld = follow && !fromBeginning;
+      LogTail tail = new LogTail(reader, topics, skipsOld ? RecordSource.END : RecordSource.START);
+      if (skipsOld) { // after a run has ended, the output would otherwise stay empty
+        err.println("Waiting for new records. --from-beginning also shows the earlier ones.");
+      }
       Function<LogRecord, AttributedString> format = new TextFormat(topics)::line;
       if (json) {
         JsonFormat lines = new JsonFormat();
