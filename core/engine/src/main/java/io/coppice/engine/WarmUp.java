@@ -34,6 +34,7 @@ public final class WarmUp {
   private static final Executor THREAD = Thread.ofPlatform().daemon().name("warm-up")::start;
 
   private static volatile boolean isPending;
+  private static volatile boolean hasRun;
 
   private WarmUp() {}
 
@@ -58,9 +59,15 @@ public final class WarmUp {
    * #start}, it does not switch to plain loops, so a seed always gives the same bits.
    *
    * @param forImages whether to also warm up convolutions and sparse layers
+   * @return a future that completes after the warm-up
    */
-  public static void ahead(boolean forImages) {
-    THREAD.execute(() -> compile(forImages, () -> true));
+  public static CompletableFuture<Void> ahead(boolean forImages) {
+    return CompletableFuture.runAsync(() -> compile(forImages, () -> true), THREAD);
+  }
+
+  /** Whether this process has warmed up its kernels. Until then, they may be 30 times slower. */
+  public static boolean hasRun() {
+    return hasRun;
   }
 
   /** Switches to the fast kernels now, compiled or not. */
@@ -86,6 +93,7 @@ public final class WarmUp {
           LockSupport.parkNanos(PAUSE.toNanos());
         }
       }
+      hasRun = true;
       LOG.info("The kernels are warmed up.");
     } finally {
       end();

@@ -92,7 +92,8 @@ record LocalSetup(
     if (HeapGuard.ownsProcess()) {
       device.warmUp(forImages);
     } else {
-      WarmUp.ahead(forImages); // does not switch the kernels that the host program is using
+      // This does not switch the kernels that the host program is using.
+      var _ = WarmUp.ahead(forImages);
     }
   }
 }

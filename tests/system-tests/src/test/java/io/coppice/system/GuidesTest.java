@@ -84,9 +84,11 @@ class GuidesTest extends CoalitionStory {
       ShownOutput.in("docs/coalitions.md", "is finished")
           .varying("AUC 0.9994, accuracy 0.9748", "accuracy 0.6303")
           .assertPrinted(operator.shell(guide.next("run start") + " --data test.csv"));
+      String result = reader.shell(guide.next("result"));
       ShownOutput.in("docs/coalitions.md", "is verified")
           .varying("AUC 0.9979, accuracy 0.9800")
-          .assertPrinted(reader.shell(guide.next("result")));
+          .assertPrinted(result);
+      assertThat(result).as("no latency from cold kernels").contains("per answer. In C");
       awaitFile("clinic-a/current/model.onnx");
       write(reader.file("today.csv"), head, rows.subList(560, 565));
       reader.shell(guide.next("predict"));

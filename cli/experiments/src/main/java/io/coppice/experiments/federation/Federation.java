@@ -94,7 +94,7 @@ public final class Federation implements AutoCloseable {
    * @throws EmbeddedClusterException if something cannot be started
    */
   public static Federation start(Path directory, int port, Dataset test, PrintWriter out) {
-    WarmUp.ahead(test.kind() == DataKind.IMAGES);
+    var _ = WarmUp.ahead(test.kind() == DataKind.IMAGES);
     out.printf(
         "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
     EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);

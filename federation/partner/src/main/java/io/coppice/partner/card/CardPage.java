@@ -119,7 +119,6 @@ final class CardPage {
         card.path("blend").asBoolean()
             ? "this file is a blend of its owner's models with the common network: "
             : "";
-    String millis = Figures.digits(1000 * card.path("secondsPerAnswer").asDouble(), 2);
     return present(
         new Fact("Predicts", data.path("label").asText("label") + ": " + outputs),
         new Fact("Inputs", inputs),
@@ -144,7 +143,9 @@ final class CardPage {
                 : ""),
         new Fact(
             "Time per answer",
-            millis + " ms or less with Coppice, on the machine that wrote this card"),
+            ModelCard.latency(card)
+                .map(time -> time + " or less with Coppice, on the machine that wrote this card")
+                .orElse("")),
         new Fact("Remarks", card.path("assessment").asText()));
   }
 

@@ -13,6 +13,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.engine.WarmUp;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.Loss;
 import io.coppice.inference.Model;
@@ -138,6 +139,7 @@ class ModelCardTest {
 
   @Test
   void warningsComeBeforeScoresAndTestsBeforeTrainingData() throws IOException {
+    WarmUp.ahead(/* forImages= */ false).join(); // otherwise the card has no time
     ModelCard card = card(1).warn(Diagnostic.warning("bad", "It is bad."));
     Path rows = Files.writeString(directory.resolve("own.csv"), "x,label\n1,<script>\n-3,well\n");
     card.testOn(Datasets.open(rows, Split.TEST), false);
