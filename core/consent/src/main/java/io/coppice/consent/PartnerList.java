@@ -97,12 +97,13 @@ public record PartnerList(List<Partner> members, List<String> keepers, List<Part
   Optional<String> obstacle(Partner self, PartnerSets sets) {
     Set<Partner> all = Set.copyOf(members);
     Set<Partner> retired = sets.retired(all);
+    // A yes outweighs a no, unless that came after another list had superseded the yes.
+    PartnerSets binding = sets.isAgreed(all) ? sets.sinceSuperseded(Word.YES, all) : sets;
     if (!all.contains(self)) {
       return Optional.of("it does not list " + self.getName() + " with this machine's key");
     } else if (!retired.isEmpty()) {
       return Optional.of("it lists replaced or withdrawn keys of " + PartnerSets.names(retired));
-    } else if (!sets.isAgreed(all)
-        && (sets.hasDeclined(Role.PARTNER.among(all)) || sets.wasPassedOver(all))) {
+    } else if (binding.hasDeclined(Role.PARTNER.among(all)) || binding.wasPassedOver(all)) {
       return Optional.of("you have said no to these partners");
     }
     return Optional.empty();
@@ -137,6 +138,7 @@ public record PartnerList(List<Partner> members, List<String> keepers, List<Part
             .collect(Collectors.toSet());
     PartnerSets sets = state.sets();
     if (!trusted.isEmpty()
+        && !sets.sinceSuperseded(Word.RELY, trusted).wasPassedOver(trusted)
         && sets.toKeepers(trusted, true)
             .orElse(!sets.hasDistrusted(trusted) && !sets.wasPassedOver(trusted))) {
       state = state.with(Word.RELY, trusted);

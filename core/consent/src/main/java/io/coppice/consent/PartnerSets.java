@@ -270,6 +270,19 @@ public record PartnerSets(List<Answer> answers) {
         > answers.lastIndexOf(new Answer(yes, partners));
   }
 
+  /**
+   * Returns the answers since the last yes to a set was superseded; none if that yes still holds.
+   *
+   * @param yes {@link Word#YES} or {@link Word#RELY}
+   */
+  PartnerSets sinceSuperseded(Word yes, Set<Partner> partners) {
+    return new PartnerSets(
+        answers.stream()
+            .skip(answers.lastIndexOf(new Answer(yes, partners)) + 1)
+            .dropWhile(answer -> !answer.equals(new Answer(Word.SUPERSEDED, partners)))
+            .toList());
+  }
+
   /** Whether the last answer about these partners was no, with whichever keepers without data. */
   boolean hasDeclined(Set<Partner> partners) {
     return answers.reversed().stream()

@@ -209,6 +209,27 @@ class FixedAnswersTest {
   }
 
   @Test
+  void anEarlierListThatReturnsOverridesNoRefusalOfItsPartners() {
+    assertThat(copy("a b c d e", "b c", "")).isEmpty();
+    owner.remember(Word.PASSED_OVER, Set.copyOf(members("a b c d")));
+    assertThat(copy("a b c d", "b c", "")).get().asString().contains("you have said no");
+    assertThat(outcome(run())).isEqualTo("asks UNANSWERED");
+
+    owner.remember(Word.YES, Set.copyOf(members("a b c d")));
+    assertThat(copy("a b c d e", "b c", "")).isEmpty();
+    assertThat(copy("a b c d", "b c", "")).isEmpty();
+    assertThat(outcome(run())).isEqualTo("joins");
+  }
+
+  @Test
+  void anEarlierListThatReturnsOverridesNoRefusalOfItsKeepers() {
+    assertThat(copy("a b c d", "b d", "")).isEmpty();
+    owner.remember(Word.PASSED_OVER, Set.copyOf(members("b c")));
+    assertThat(copy("a b c d", "b c", "")).isEmpty();
+    assertThat(outcome(run())).isEqualTo("asks UNANSWERED");
+  }
+
+  @Test
   void aQuorumNeedsTheOptionWhichAlsoCoversTheNextList() {
     assertThat(outcome(withQuorum(run()))).isEqualTo("asks UNANSWERED");
     assertThat(owner.limitQuorum(3)).isTrue();
