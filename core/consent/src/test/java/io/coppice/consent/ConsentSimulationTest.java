@@ -117,6 +117,7 @@ class ConsentSimulationTest {
     private final Set<Set<Partner>> refused = new HashSet<>();
     private final Set<Set<Partner>> refusedQuorums = new HashSet<>();
     private final Set<String> declinedRuns = new HashSet<>();
+    private final Map<Set<Partner>, Set<String>> acceptedRuns = new HashMap<>();
     private final Set<String> approved = new HashSet<>();
     private final Set<Partner> compared = new HashSet<>();
     private final Set<Partner> replaced = new HashSet<>();
@@ -364,6 +365,7 @@ class ConsentSimulationTest {
         return false;
       }
       assertThat(declinedRuns).as("a declined run").doesNotContain(run.digest());
+      noteAccepted(run);
       joined.put(run.id(), run.hasDifferentialPrivacy() ? people : cohort());
       return true;
     }
@@ -411,6 +413,18 @@ class ConsentSimulationTest {
     }
 
     private void refuse(Set<Partner> partners) {
+      passOver(partners);
+      acceptedRuns.remove(partners);
+    }
+
+    private void noteAccepted(TrainingPlan run) {
+      if (agreed.contains(run.members())) {
+        acceptedRuns.computeIfAbsent(run.members(), _ -> new HashSet<>()).add(run.digest());
+      }
+    }
+
+    /** A no to several clauses ends no other run that has begun, or that has its own yes. */
+    private void passOver(Set<Partner> partners) {
       agreed.remove(partners);
       refused.add(partners);
     }
@@ -432,6 +446,7 @@ class ConsentSimulationTest {
       for (Clause clause : form.clauses()) {
         switch (clause) {
           case Clause.OtherPartners _ when yes -> noteAgreement(run.members());
+          case Clause.OtherPartners _ when form.clauses().size() > 1 -> passOver(run.members());
           case Clause.OtherPartners _ -> refuse(run.members());
           case Clause.Quorum asked when yes ->
               leastQuorums.merge(run.members(), asked.quorum(), Math::min);
@@ -439,6 +454,9 @@ class ConsentSimulationTest {
           case Clause.UnusualSettings _ when yes -> approved.add(run.digest());
           default -> {}
         }
+      }
+      if (yes) {
+        noteAccepted(run);
       }
     }
 
@@ -450,7 +468,9 @@ class ConsentSimulationTest {
       assertThat(lost).doesNotContain(run.id());
       reached.add(run.hasDifferentialPrivacy() ? "noisy sum" : "exact sum");
       if (!run.hasDifferentialPrivacy()) {
-        assertThat(agreed).contains(run.partners());
+        if (!acceptedRuns.getOrDefault(run.partners(), Set.of()).contains(run.digest())) {
+          assertThat(agreed).contains(run.partners());
+        }
         assertThat(approved).as("an unusual recipe").contains(run.digest());
         BitSet cohort = joined.get(run.id());
         for (BitSet earlier : summed) {
