@@ -16,5 +16,5 @@ def root() -> Path:
 
 @pytest.fixture
 def bundle() -> Path:
-    """An open run that deploy/release/renew-format has recorded."""
+    """A stored open run."""
     return ROOT / "core/audit/src/test/resources/bundles/fedavg-open"

@@ -4,6 +4,7 @@ import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.RunMember;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.keys.PublicKeys;
 import java.nio.ByteBuffer;
@@ -38,9 +39,17 @@ public record AgentIdentity(String agentId, AgentKey key, ConsentPolicy consent)
    * ACLs can grant the ids by prefix. No name contains a dot.
    */
   RunMember in(EventLog log, RunDefinition run) {
-    String id = log.cluster().topicPrefix() + "agent." + agentId + "." + run.id();
     // A short ledger does not show that the name is taken, and a namesake must not fence its owner.
-    String suffix = run.hasShortLedger() ? "." + PublicKeys.fingerprint(publicKey()) : "";
-    return new RunMember(log, run, id + suffix, agentId, key.pair().getPrivate());
+    return in(log, run.id(), run.hasShortLedger() ? "." + PublicKeys.fingerprint(publicKey()) : "");
+  }
+
+  /** Returns the agent in a run that it refuses. It must not fence a newer namesake. */
+  RunMember in(EventLog log, RefusedRun run) {
+    return in(log, run.id(), "." + PublicKeys.fingerprint(publicKey()));
+  }
+
+  private RunMember in(EventLog log, String runId, String suffix) {
+    String id = log.cluster().topicPrefix() + "agent." + agentId + "." + runId;
+    return new RunMember(log, runId, id + suffix, agentId, key.pair().getPrivate());
   }
 }

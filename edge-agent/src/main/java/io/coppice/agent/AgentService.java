@@ -1,13 +1,14 @@
 package io.coppice.agent;
 
-import io.coppice.consent.DefinitionRefusal;
 import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RefusedRun;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
-import io.coppice.schemas.RunContext;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.service.Health;
 import io.coppice.service.RestartingWorker;
 import io.coppice.service.RunService;
@@ -17,6 +18,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -76,21 +78,22 @@ public final class AgentService extends RunService {
 
   @Override
   protected List<RestartingWorker<?>> workers(RunDefinition run) {
-    return TrainingPlans.of(run).map(this::workersOf).orElseGet(() -> refuse(run));
+    Optional<RefusedRun> refused =
+        TrainingPlans.partnersRefusal(
+            run, () -> wasFinished(run) ? RunCatalogue.EMPTY : log.catalogue());
+    if (refused.isEmpty()) {
+      return workersOf(TrainingPlans.require(run));
+    }
+    boolean isNamed =
+        run.definition().getTrustedKeys() == null || run.trustedKey(identity.agentId()).isPresent();
+    return isNamed ? refuse(refused.get()) : List.of();
   }
 
-  private List<RestartingWorker<?>> refuse(RunDefinition run) {
-    String id = identity.agentId();
-    boolean isNamed = run.definition().getTrustedKeys() == null || run.trustedKey(id).isPresent();
-    if (!isNamed || !(wanted.isEmpty() || wanted.contains(run.id()))) {
-      return List.of();
-    }
-    return List.of(
-        new RestartingWorker<>(
-            id,
-            () -> RunContext.ofAgent(id),
-            () -> new DefinitionRefusal(identity.in(log, run)),
-            failures));
+  @Override
+  protected List<RestartingWorker<?>> refuse(RefusedRun run) {
+    return wanted.isEmpty() || wanted.contains(run.id())
+        ? reporting(run, () -> identity.in(log, run).decline(AbsenceReason.DEFINITION))
+        : List.of();
   }
 
   private List<RestartingWorker<?>> workersOf(TrainingPlan run) {

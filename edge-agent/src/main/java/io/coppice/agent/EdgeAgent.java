@@ -1,6 +1,5 @@
 package io.coppice.agent;
 
-import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Figures;
 import io.coppice.consent.ConsentDecision;
 import io.coppice.consent.RunFacts;
@@ -552,14 +551,12 @@ public final class EdgeAgent extends RestartingWorker.Work {
     public void ledger(LedgerEvent event) {
       view.take(event);
       switch (event) {
-        // Avro drops the settings that this version does not know, and that changes the digest.
         case LedgerEvent.Accepted(var accepted)
             when !accepted.getDefinitionDigest().equals(run.digestBytes()) ->
             throw new RefusedException(
                 AbsenceReason.LOG,
-                "Run %s has another definition than Coppice %s reads: upgrade to the operator's version.",
-                run.id(),
-                CoppiceVersion.read());
+                "The ledger of run %s has accepted another definition than the log has; 'coppice audit verify' checks the log.",
+                run.id());
         // Another agent with this id is found before the first round asks it.
         case LedgerEvent.Joined(var joined) when joined.getAgentId().equals(identity.agentId()) ->
             refuseIf(

@@ -58,7 +58,7 @@ final class Uplink implements AutoCloseable {
       BooleanSupplier stopped) {
     this.agent = agent;
     this.serdes = agent.log().serdes();
-    this.writer = agent.log().writer(agent.transactionalId(), agent.run().id(), longest);
+    this.writer = agent.log().writer(agent.transactionalId(), agent.runId(), longest);
     this.link = link;
     this.bytesRead = bytesRead;
     this.nanos = nanos;
@@ -68,7 +68,7 @@ final class Uplink implements AutoCloseable {
   void join(ByteBuffer publicKey, Consumer<AgentJoined.Builder> details) {
     writer.begin();
     writer.sendJoin(serdes, agent.name(), publicKey, details);
-    Absence.tell(writer, agent.log(), agent.run(), agent.name(), Optional.empty(), agent.key());
+    Absence.tell(writer, agent.log(), agent.runId(), agent.name(), Optional.empty(), agent.key());
     writer.commit();
   }
 

@@ -8,21 +8,23 @@ import java.util.OptionalInt;
 import org.apache.avro.Schema;
 
 /**
- * The number of the format of logs and bundles. This version reads only its own format.
+ * The number of the format of logs and bundles. It stays 22, because that format only grows
+ * (CONTRIBUTING.md). Logs of earlier formats are refused.
  *
  * <p>A run's record tells its format through its schema: by the property {@code format} in a
- * registry, and by the range of its id in {@link ReleasedSchemas}. {@code
- * deploy/release/renew-format} changes both.
+ * registry, and by the range of its id in {@link ReleasedSchemas}.
  */
 public final class LogFormat {
 
-  public static final int CURRENT = of(TrainingRun.getClassSchema());
+  public static final int CURRENT = 22;
 
   /** Far above the ids that a registry assigns. */
   private static final int FIRST_ID = 1_000_000;
 
+  private static final int END_OF_IDS = 1_099_900;
+
+  /** Of each earlier format. The current one has all higher ids. */
   private static final int IDS_PER_FORMAT = 100;
-  private static final int MAX_FORMATS = 1000;
 
   private LogFormat() {}
 
@@ -34,8 +36,8 @@ public final class LogFormat {
   /** The format of a serialised record that has a fixed schema id; empty for any other bytes. */
   public static OptionalInt ofFixedId(ByteBuffer value) {
     int id = schemaId(value);
-    return id >= FIRST_ID && id < firstId(MAX_FORMATS)
-        ? OptionalInt.of(1 + (id - FIRST_ID) / IDS_PER_FORMAT)
+    return id >= FIRST_ID && id < END_OF_IDS
+        ? OptionalInt.of(Math.min(CURRENT, 1 + (id - FIRST_ID) / IDS_PER_FORMAT))
         : OptionalInt.empty();
   }
 
@@ -56,6 +58,16 @@ public final class LogFormat {
     } catch (SchemaRegistry.UnknownSchemaException _) {
       return OptionalInt.empty();
     }
+  }
+
+  /** Whether an id is in the range of {@link ReleasedSchemas}, of this version or a later one. */
+  static boolean isCurrentId(int id) {
+    return id >= firstId(CURRENT) && id < END_OF_IDS;
+  }
+
+  /** Whether a schema is that of a run in an earlier format. */
+  static boolean isOlder(Schema schema) {
+    return schema.getFullName().equals(TrainingRun.class.getName()) && of(schema) < CURRENT;
   }
 
   private static int of(Schema run) {
@@ -80,9 +92,12 @@ public final class LogFormat {
     if (formats.isEmpty() || formats.contains(CURRENT)) {
       return Optional.empty();
     }
+    int format = Collections.max(formats);
     return Optional.of(
-        ("%s has %s format than this version of Coppice reads, so it is left untouched; open it"
-                + " with the version that wrote it (docs/operations.md#what-stays-compatible).")
-            .formatted(what, Collections.max(formats) < CURRENT ? "an older" : "a newer"));
+        format > CURRENT
+            ? "%s needs a newer Coppice, because it has format %d.".formatted(what, format)
+            : ("%s has format %d, but Coppice reads only format %d, so it is left untouched;"
+                    + " docs/operations.md#logs-before-format-22 names the commit that opens it.")
+                .formatted(what, format, CURRENT));
   }
 }

@@ -4,6 +4,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
@@ -44,10 +46,17 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
    * @param reader kept because matching two schemas takes ten times as long as reading a record, or
    *     more
    */
-  private record Written<T>(String name, DatumReader<T> reader) {}
+  private record Written<T>(String name, DatumReader<T> reader, NewerSchema additions) {}
+
+  /**
+   * The records that must be understood in full. A run's other records use an addition only if its
+   * definition does.
+   */
+  private static final Set<Class<?>> READ_IN_FULL = Set.of(TrainingRun.class, LedgerEntry.class);
 
   private final SchemaRegistry registry;
   private final Schema schema;
+  private final boolean readsInFull;
   private final SpecificDatumWriter<T> writer;
   private final ConcurrentHashMap<String, Integer> idByTopic = new ConcurrentHashMap<>();
   private final ConcurrentHashMap<Integer, Written<T>> writtenById = new ConcurrentHashMap<>();
@@ -62,6 +71,7 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
   public RecordSerde(SchemaRegistry registry, Class<T> type) {
     this.registry = registry;
     this.schema = SpecificData.get().getSchema(type);
+    this.readsInFull = READ_IN_FULL.contains(type);
     this.writer = new SpecificDatumWriter<>(schema);
   }
 
@@ -116,6 +126,7 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
    *
    * @param topic ignored, because the bytes name their schema
    * @return null for null bytes, which are a tombstone
+   * @throws NewerRecordException if a definition or a ledger entry needs a later version
    * @throws SerializationException if the bytes are not such a record, or the registry has no
    *     usable schema for them
    * @throws SchemaRegistry.RegistryException if the registry does not answer
@@ -136,6 +147,9 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
           "a " + written.name() + " where a " + schema.getFullName() + " is expected");
     }
     try {
+      if (readsInFull) {
+        written.additions().checkUnused(ByteBuffer.wrap(bytes).position(HEADER_BYTES));
+      }
       BinaryDecoder decoder =
           DecoderFactory.get()
               .binaryDecoder(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES, null);
@@ -166,6 +180,9 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
     } catch (SchemaRegistry.UnusableSchemaException e) {
       throw new SerializationException("unreadable, because " + e.getMessage(), e);
     } catch (SchemaRegistry.UnknownSchemaException e) {
+      if (readsInFull && LogFormat.isCurrentId(id)) {
+        throw new NewerRecordException(List.of("schema " + id));
+      }
       throw new SerializationException("schema id " + id + " is not in the registry", e);
     }
   }
@@ -179,7 +196,8 @@ public final class RecordSerde<T extends SpecificRecord> implements Serializer<T
           written.getFullName(),
           SpecificData.getForSchema(schema)
               .getFastReaderBuilder()
-              .createDatumReader(written, schema));
+              .createDatumReader(written, schema),
+          new NewerSchema(written, schema));
     } catch (IOException | RuntimeException e) {
       faultById.put(id, "unreadable, because " + e.getMessage());
       throw new SerializationException(faultById.get(id), e);

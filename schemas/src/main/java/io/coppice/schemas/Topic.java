@@ -39,6 +39,8 @@ public enum Topic {
   METRICS("metrics", MetricEntry.class, Partitioning.BY_RUN, Retention.FOREVER),
   REJECTS("rejects", RejectedRecord.class, Partitioning.BY_SHARD, Retention.MONTH),
 
+  // Further public topics go here. The digests of bundles depend on the order of those above.
+
   // Internal topics are kept for longer than any outage, because open rounds need them.
 
   /** Checks of updates, from shard aggregators to the round coordinator. */

@@ -18,6 +18,8 @@ class LogFormatTest {
   @Test
   void aFixedIdTellsItsFormat() {
     assertThat(ofId(1_000_037)).hasValue(1);
+    assertThat(ofId(1_002_099)).hasValue(21);
+    assertThat(ofId(1_002_200)).hasValue(22);
     assertThat(ReleasedSchemas.byId().keySet())
         .allSatisfy(id -> assertThat(ofId(id)).hasValue(LogFormat.CURRENT));
   }

@@ -2,106 +2,125 @@ package io.coppice.schemas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.testing.PinnedLines;
 import io.coppice.testing.Repository;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.stream.Stream;
-import org.apache.avro.AvroRuntimeException;
+import java.util.stream.IntStream;
 import org.apache.avro.Schema;
-import org.apache.avro.generic.GenericDatumReader;
-import org.apache.avro.generic.GenericDatumWriter;
-import org.apache.avro.io.DecoderFactory;
-import org.apache.avro.io.EncoderFactory;
-import org.apache.avro.specific.SpecificData;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
-/** The list has the schemas of this program. {@code renew-format} lets this test write it. */
+/** Schemas only grow. {@code deploy/release/extend-format} lets this test append the new ones. */
 class ReleasedSchemasTest {
 
-  private static final String LIST = "schemas/src/main/resources/io/coppice/schemas/";
+  private static final Path LIST =
+      Repository.file("schemas/src/main/resources/io/coppice/schemas/" + ReleasedSchemas.FILE);
 
-  /** Each file has two bytes that select a run and a topic, and then a record. */
-  private static final String FINDINGS =
-      "tests/fuzz/src/test/resources/io/coppice/fuzz/RecordsFuzzTestInputs/records";
-
-  private static final int ID_AT = 3;
-  private static final int CONTENT_AT = 7;
-
-  /** Documentation may differ. */
   @Test
-  void listHasExactlyTheSchemasOfTheProgram() throws IOException {
-    SortedMap<Integer, Schema> wanted = new TreeMap<>();
-    current().forEach(s -> wanted.put(LogFormat.firstId(LogFormat.CURRENT) + wanted.size(), s));
-    assertThat(wanted.lastKey()).isLessThan(LogFormat.firstId(LogFormat.CURRENT + 1));
-    if (Boolean.getBoolean("coppice.write-schemas")) {
-      write(wanted);
-    } else {
-      assertThat(ReleasedSchemas.byId().equals(wanted))
-          .withFailMessage("A schema has changed: run deploy/release/renew-format.")
+  void schemasHaveOnlyGrownAndAreListed() throws IOException {
+    SortedMap<Integer, Schema> released = ReleasedSchemas.byId();
+    for (Schema old : released.values()) {
+      List<Schema> same = current().stream().filter(s -> isSameRecord(s, old)).toList();
+      assertThat(same).as("the topic of " + old.getName()).hasSize(1);
+      assertThat(SchemaGrowth.faults(old, same.getFirst()))
+          .as("changes that break stored logs; see CONTRIBUTING.md#a-change-of-format")
+          .isEmpty();
+    }
+    for (Schema schema : current()) {
+      if (PinnedLines.APPENDS && !released.containsValue(schema)) {
+        released.put(released.lastKey() + 1, schema);
+        Files.writeString(
+            LIST, released.lastKey() + " " + schema + "\n", StandardOpenOption.APPEND);
+      }
+      assertThat(released.containsValue(schema))
+          .withFailMessage("%s has grown: run deploy/release/extend-format.", schema.getName())
           .isTrue();
     }
+
+    // Two branches that append the same id fail here, or in the pinned digests.
+    List<String> lines = Files.readAllLines(LIST);
+    int first = LogFormat.firstId(LogFormat.CURRENT);
+    assertThat(lines.stream().map(line -> Integer.valueOf(line.split(" ", 2)[0])))
+        .containsExactlyElementsOf(IntStream.range(first, first + lines.size()).boxed().toList());
+    new PinnedLines("schemas/src/test/resources/released-schemas.sha256")
+        .checkAll(
+            lines.stream()
+                .map(
+                    line ->
+                        Digests.sha256(line.getBytes(StandardCharsets.UTF_8))
+                            + "  "
+                            + line.split(" ", 2)[0])
+                .toList());
   }
 
-  private static void write(Map<Integer, Schema> wanted) throws IOException {
-    try (Stream<Path> findings = Files.list(Repository.file(FINDINGS))) {
-      for (Path finding : findings.toList()) {
-        Files.write(finding, renewed(Files.readAllBytes(finding), wanted));
-      }
-    }
-    Files.write(
-        Repository.file(LIST + ReleasedSchemas.FILE),
-        wanted.entrySet().stream().map(s -> s.getKey() + " " + s.getValue()).toList());
+  /** Manifests hash the topics in this order, and readers find records by their partitioning. */
+  @Test
+  void topicsStay() throws IOException {
+    assertThat(Topic.REJECTS.ordinal()).as("the last topic of the first version").isEqualTo(14);
+    new PinnedLines("schemas/src/test/resources/released-topics.txt")
+        .checkKept(
+            Arrays.stream(Topic.values())
+                .filter(topic -> !topic.isInternal())
+                .map(
+                    topic ->
+                        "%d %s %s %s"
+                            .formatted(
+                                topic.ordinal(),
+                                topic.suffix(),
+                                topic.type().getSimpleName(),
+                                topic.partitioning()))
+                .toList());
   }
 
-  /** With a superseded id, a finding would be rejected before it reaches the code that it tests. */
-  private static byte[] renewed(byte[] finding, Map<Integer, Schema> wanted) throws IOException {
-    int oldId = finding.length < CONTENT_AT ? 0 : ByteBuffer.wrap(finding).getInt(ID_AT);
-    Schema old = ReleasedSchemas.byId().get(oldId);
-    for (var now : wanted.entrySet()) {
-      if (old != null && now.getValue().getFullName().equals(old.getFullName())) {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        out.write(finding, 0, ID_AT);
-        out.write(ByteBuffer.allocate(Integer.BYTES).putInt(now.getKey()).array());
-        out.write(
-            converted(
-                Arrays.copyOfRange(finding, CONTENT_AT, finding.length), old, now.getValue()));
-        return out.toByteArray();
-      }
-    }
-    return finding;
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          ]}]}                 | ]},{'name':'c','type':'int','default':0}]} |
+          'Y'                  | 'Y','Z'                                    |
+          'null',              | 'null','long',                             |
+          ]}]}                 | ]},{'name':'c','type':'int'}]}             | R.c is new, but has no default
+          'name':'a'           | 'name':'z'                                 | R has lost a
+          'default':1          | 'default':2                                | R.a has another default
+          ,'default':1         | ``                                         | R.a has another default
+          'int'                | {'type':'int','logicalType':'date'}        | R.a has another type
+          'X','Y'              | 'X'                                        | R.b has lost Y
+          'X','Y'              | 'Y','X'                                    | R.b has another order
+          'null',              | ``                                         | R.b has lost null
+          'name':'E'           | 'name':'F'                                 | R.b has lost E
+          """)
+  void onlyAdditionsCountAsGrowth(String from, String to, String fault) {
+    String old =
+        "{'type':'record','name':'R','fields':[{'name':'a','type':'int','default':1},"
+            + "{'name':'b','type':['null',{'type':'enum','name':'E','symbols':['X','Y']} ]}]}";
+    assertThat(old).containsOnlyOnce(from);
+    assertThat(SchemaGrowth.faults(parse(old), parse(old.replace(from, to))))
+        .isEqualTo(fault == null ? List.of() : List.of(fault));
   }
 
-  private static byte[] converted(byte[] content, Schema old, Schema now) throws IOException {
-    try {
-      read(content, old, old);
-    } catch (IOException | AvroRuntimeException _) {
-      return content; // it tests the decoder
-    }
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    new GenericDatumWriter<>(now)
-        .write(read(content, old, now), EncoderFactory.get().directBinaryEncoder(out, null));
-    return out.toByteArray();
+  private static Schema parse(String text) {
+    return new Schema.Parser().parse(text.replace('\'', '"'));
   }
 
-  private static Object read(byte[] content, Schema written, Schema wanted) throws IOException {
-    return new GenericDatumReader<>(written, wanted)
-        .read(null, DecoderFactory.get().binaryDecoder(content, null));
+  private static boolean isSameRecord(Schema one, Schema other) {
+    return one.getFullName().equals(other.getFullName());
   }
 
+  /** Schemas that differ only in their documentation are equal. */
   private static List<Schema> current() {
     return Arrays.stream(Topic.values())
-        .map(Topic::type)
+        .map(topic -> new Schema.Parser().parse(ConfluentSchemaRegistry.portable(topic.schema())))
         .distinct()
-        .map(type -> ConfluentSchemaRegistry.portable(SpecificData.get().getSchema(type)))
-        .map(schema -> new Schema.Parser().parse(schema))
         .toList();
   }
 }

@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.view.Absence;
@@ -14,13 +13,13 @@ import java.util.Optional;
  * @param key the private key that signs its reports on whether it takes part
  */
 public record RunMember(
-    EventLog log, RunDefinition run, String transactionalId, String name, PrivateKey key) {
+    EventLog log, String runId, String transactionalId, String name, PrivateKey key) {
 
   /**
    * Opens a transactional writer. Kafka then rejects ("fences") any earlier writer of this member.
    */
   public TransactionalWriter openWriter() {
-    return log.writer(transactionalId, run.id());
+    return log.writer(transactionalId, runId);
   }
 
   /**
@@ -30,7 +29,7 @@ public record RunMember(
    */
   public void tell(TransactionalWriter writer, Optional<AbsenceReason> reason) {
     writer.begin();
-    Absence.tell(writer, log, run, name, reason, key);
+    Absence.tell(writer, log, runId, name, reason, key);
     writer.commit();
   }
 

@@ -2,10 +2,15 @@ package io.coppice.service;
 
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.RunState;
+import io.coppice.protocol.log.DefinitionReader;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
+import io.coppice.protocol.log.IgnoredRecord;
 import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.RunRecords;
+import io.coppice.schemas.RunContext;
+import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -14,17 +19,23 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A service that finds the runs in the log and has workers for those that concern it. Workers and
  * the search start over after a failure.
  */
 public abstract class RunService implements Service {
+
+  private static final Logger LOG = LoggerFactory.getLogger(RunService.class);
 
   protected static final Duration POLL = Duration.ofMillis(500);
 
@@ -37,6 +48,8 @@ public abstract class RunService implements Service {
   private final IgnoredLog ignored;
   private final Supplier<RestartingWorker<RestartingWorker.Work>> finders;
   private final Map<String, List<RestartingWorker<?>>> workers = new ConcurrentSkipListMap<>();
+  private final Map<String, RefusedRun> refusals = new ConcurrentHashMap<>();
+  private final Set<String> reported = ConcurrentHashMap.newKeySet();
 
   private volatile RestartingWorker<RestartingWorker.Work> finder;
   private boolean isClosed;
@@ -82,6 +95,8 @@ public abstract class RunService implements Service {
 
   protected void forgetRuns() {
     release(runs());
+    refusals.clear();
+    reported.clear();
     finished = null;
   }
 
@@ -114,9 +129,53 @@ public abstract class RunService implements Service {
 
   /** Takes a record of the topic {@code runs}. */
   protected final void take(LogReader.Entry entry, int partitions) {
-    RunRecords.definition(entry, log.serdes(), partitions, ignored)
+    IgnoredRecord.Listener skip =
+        why -> {
+          ignored.ignored(why);
+          DefinitionReader.newer(entry, partitions, why)
+              .filter(run -> !workers.containsKey(run.id()))
+              .ifPresent(run -> work(run.id(), refuse(run)));
+        };
+    RunRecords.definition(entry, log.serdes(), partitions, skip)
         .filter(run -> !workers.containsKey(run.id()))
         .ifPresent(run -> work(run.id(), workers(run)));
+  }
+
+  /** The workers of a run that this version cannot work with. */
+  protected List<RestartingWorker<?>> refuse(RefusedRun run) {
+    return List.of();
+  }
+
+  /**
+   * Returns a worker that reports a refusal, unless the run is finished. Otherwise the run would
+   * wait, and neither its operator nor this service's owner would know why.
+   */
+  protected final List<RestartingWorker<?>> reporting(RefusedRun run, Runnable tellOperator) {
+    refusals.put(run.id(), run);
+    RestartingWorker.Work report =
+        new RestartingWorker.Work() {
+          @Override
+          public void run() {
+            if (!log.ledgerHas(run, RunFinished.class)) {
+              LOG.error("{}", run.sentence());
+              reported.add(run.sentence());
+              tellOperator.run();
+            }
+          }
+        };
+    return List.of(
+        new RestartingWorker<>(
+            "refusal-" + run.id(), () -> RunContext.of(run.id()), () -> report, failures));
+  }
+
+  /** Why this version cannot work with a run; empty if it can, or has not found the run yet. */
+  public final Optional<RefusedRun> refusal(String runId) {
+    return Optional.ofNullable(refusals.get(runId));
+  }
+
+  /** The refusals of the runs that were unfinished when they were found, one sentence each. */
+  public final List<String> reportedRefusals() {
+    return List.copyOf(reported);
   }
 
   protected final void work(String run, List<RestartingWorker<?>> started) {

@@ -85,7 +85,7 @@ class EmbeddedClusterTest {
     byte[] before = Files.readAllBytes(runs);
     assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0))
         .isInstanceOf(EmbeddedClusterException.class)
-        .hasMessageStartingWith("The log in " + directory + " has an older format");
+        .hasMessageStartingWith("The log in " + directory + " has format 21, but");
     try (Stream<Path> files = Files.walk(directory)) {
       assertThat(files.filter(Files::isRegularFile)).containsExactlyInAnyOrder(runs, ledger);
     }

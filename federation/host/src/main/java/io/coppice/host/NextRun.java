@@ -13,9 +13,9 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.Facts;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
@@ -79,10 +79,11 @@ final class NextRun {
       Optional<String> id,
       Function<RunView, Optional<RoundProgress>> choice)
       throws InterruptedException {
-    List<RunDefinition> defined = log.runs();
-    takenIds = defined.stream().map(RunDefinition::id).toList();
+    RunCatalogue defined = log.catalogue();
+    takenIds = defined.ids();
+    Optional<String> named = Optional.of(from).filter(name -> !Continuation.isLast(name));
     all = new ArrayList<>();
-    for (RunView one : RunView.of(log, TrainingPlans.among(defined))) {
+    for (RunView one : RunView.of(log, TrainingPlans.toChooseFrom(defined, named))) {
       all.add(one.settled(log));
     }
     Optional<EarlierRound> taken =

@@ -27,6 +27,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.relay.Coalition;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.KnownFeatures;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunStatus;
@@ -220,6 +221,9 @@ public final class RunStarter {
     TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
     tell(plan);
+    KnownFeatures.ofFirstVersion()
+        .warningOfSeries(TrainingPlan.of(run, 0), next.runs())
+        .ifPresent(out::println);
     plan.explain(details);
     return publish(plan, run, weights, data, schema, next.runs());
   }
@@ -306,6 +310,9 @@ public final class RunStarter {
 
   private void tell(Plan plan) {
     plan.diagnostics().stream().filter(told::add).forEach(out::println);
+    KnownFeatures.ofFirstVersion().warnings(plan.definition()).stream()
+        .filter(told::add)
+        .forEach(out::println);
   }
 
   private Optional<TrainingPlan> publish(

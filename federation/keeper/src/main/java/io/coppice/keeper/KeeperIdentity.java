@@ -2,7 +2,6 @@ package io.coppice.keeper;
 
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.RunMember;
-import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import java.security.KeyPair;
 
@@ -14,8 +13,8 @@ import java.security.KeyPair;
  */
 public record KeeperIdentity(String name, KeyPair key, ConsentPolicy consent) {
 
-  RunMember in(EventLog log, RunDefinition run) {
-    String transactionalId = log.cluster().topicPrefix() + "keeper." + name + "." + run.id();
-    return new RunMember(log, run, transactionalId, name, key.getPrivate());
+  RunMember in(EventLog log, String runId) {
+    String transactionalId = log.cluster().topicPrefix() + "keeper." + name + "." + runId;
+    return new RunMember(log, runId, transactionalId, name, key.getPrivate());
   }
 }

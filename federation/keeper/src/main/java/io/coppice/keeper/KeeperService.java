@@ -1,10 +1,12 @@
 package io.coppice.keeper;
 
-import io.coppice.consent.DefinitionRefusal;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RefusedRun;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
+import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;
 import io.coppice.service.RestartingWorker;
@@ -54,22 +56,31 @@ public final class KeeperService extends RunService {
     if (!Files.exists(file) && wasFinished(run)) {
       return List.of();
     }
-    Optional<TrainingPlan> plan = TrainingPlans.of(run);
+    Optional<RefusedRun> refused =
+        TrainingPlans.partnersRefusal(
+            run, () -> wasFinished(run) ? RunCatalogue.EMPTY : log.catalogue());
+    if (refused.isPresent()) {
+      return refuse(refused.get());
+    }
+    TrainingPlan plan = TrainingPlans.require(run);
     return List.of(
         new RestartingWorker<>(
             "keeper-" + run.id(),
             () -> RunContext.of(run.id()),
             () ->
-                plan.isPresent()
-                    ? new RunUnblinder(
-                        log,
-                        plan.get(),
-                        identity,
-                        file,
-                        identity.consent().verifiedModels(),
-                        meters,
-                        InstantSource.system())
-                    : new DefinitionRefusal(identity.in(log, run)),
+                new RunUnblinder(
+                    log,
+                    plan,
+                    identity,
+                    file,
+                    identity.consent().verifiedModels(),
+                    meters,
+                    InstantSource.system()),
             failures));
+  }
+
+  @Override
+  protected List<RestartingWorker<?>> refuse(RefusedRun run) {
+    return reporting(run, () -> identity.in(log, run.id()).decline(AbsenceReason.DEFINITION));
   }
 }

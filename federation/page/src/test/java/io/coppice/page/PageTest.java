@@ -364,7 +364,7 @@ class PageTest {
       assertThat(missing).hasClass("waiting");
 
       run.write(
-          () -> run.metric(Absence.of(run.run(), "a", AbsenceReason.DATA, keys.getPrivate())));
+          () -> run.metric(Absence.of(run.run().id(), "a", AbsenceReason.DATA, keys.getPrivate())));
 
       assertThat(missing).not().hasClass("waiting");
     }

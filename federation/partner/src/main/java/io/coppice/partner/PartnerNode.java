@@ -27,6 +27,7 @@ import io.coppice.partner.trainer.TrainerResult;
 import io.coppice.partner.trainer.TrainerWorkload;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
@@ -363,11 +364,12 @@ public final class PartnerNode implements AutoCloseable {
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         OwnerMessages owner = new OwnerMessages(home, listener);
         boolean wasOpen = askAboutData(new DataQuestions(home, approver, owner::mention));
-        return new Questions(home, log, approver, owner).askAbout(TrainingPlans.all(log))
+        return new Questions(home, log, approver, owner).askAbout(TrainingPlans.joinable(log))
             || wasOpen;
       }
       try (PartnerNode node = open(/* awaitsList= */ false)) {
-        return home.hasConsented() && node.relay.questions().askAbout(TrainingPlans.all(node.log));
+        return home.hasConsented()
+            && node.relay.questions().askAbout(TrainingPlans.joinable(node.log));
       }
     }
 
@@ -651,7 +653,12 @@ public final class PartnerNode implements AutoCloseable {
 
   private Set<PartnerEvent> situation() {
     Set<PartnerEvent> now = new LinkedHashSet<>();
-    Stream.of(agent.faults(), keeper.faults(), agent.slowness())
+    Stream.of(
+            agent.reportedRefusals(),
+            keeper.reportedRefusals(),
+            agent.faults(),
+            keeper.faults(),
+            agent.slowness())
         .flatMap(List::stream)
         .forEach(line -> now.add(new PartnerEvent.Problem(line)));
     // A question is no problem until it stays unanswered, and Questions then says so.
@@ -732,7 +739,9 @@ public final class PartnerNode implements AutoCloseable {
           relay
               .questions()
               .askAbout(
-                  TrainingPlans.all(log).stream().filter(run -> open.contains(run.id())).toList());
+                  TrainingPlans.joinable(log).stream()
+                      .filter(run -> open.contains(run.id()))
+                      .toList());
           askedAbout = now;
         }
       } catch (RelayException e) {
@@ -777,6 +786,7 @@ public final class PartnerNode implements AutoCloseable {
     // The caller may close the node next, so its keeper's last receipt must be written, too.
     while (keeper.activeRunIds().contains(runId)
         || home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
+      Failures.throwIf(agent.refusal(runId), RefusedRun::error);
       if (awaitEnd(LOOK)) {
         throw UserError.failed("The partner was closed before run %s gave a model.", runId);
       }
@@ -827,6 +837,7 @@ public final class PartnerNode implements AutoCloseable {
         new TrainerResult(
             new TrainerResult.Parts(home, log, consent, own, agent, keeper, owner), runId, early);
     while (!isCompared || !result.look()) {
+      Failures.throwIf(runId.flatMap(agent::refusal), RefusedRun::error);
       if (awaitEnd(Duration.ofMillis(100))) {
         throw UserError.failed("The partner was closed before its runs ended.");
       }

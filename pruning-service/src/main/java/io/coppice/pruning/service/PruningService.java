@@ -4,6 +4,7 @@ import io.coppice.data.Dataset;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.TrainingPlans;
@@ -92,7 +93,7 @@ public final class PruningService extends RunService {
   /** Returns no workers if this instance refuses the definition, or lacks its policy. */
   @Override
   protected List<RestartingWorker<?>> workers(RunDefinition defined) {
-    TrainingPlans.refusal(defined).ifPresent(LOG::error);
+    TrainingPlans.refusal(defined).map(RefusedRun::sentence).ifPresent(LOG::error);
     return TrainingPlans.of(defined).map(this::workersOf).orElse(List.of());
   }
 

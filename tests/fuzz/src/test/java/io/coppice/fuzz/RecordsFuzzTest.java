@@ -96,7 +96,7 @@ class RecordsFuzzTest {
   private static final long MOST_BYTES = 100 << 20;
   private static final Duration MOST_TIME = Duration.ofSeconds(2);
 
-  /** Findings contain these ids, so {@code renew-format} rewrites them with each new format. */
+  /** Findings contain these ids. */
   private record FixedIds(SortedMap<Integer, Schema> schemas) implements SchemaRegistry {
     @Override
     public int idOf(String subject, Schema schema) {
@@ -141,7 +141,7 @@ class RecordsFuzzTest {
 
     private static Entry absence(TrainingPlan run) {
       AgentAbsent absent =
-          Absence.of(run, "agent-0", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate());
+          Absence.of(run.id(), "agent-0", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate());
       byte[] value = SERDES.metrics.serialize("", new MetricEntry(run.id(), absent));
       return new Entry(Topic.METRICS, 0, Long.MAX_VALUE, run.since(), run.id(), value);
     }

@@ -102,11 +102,10 @@ class AgentServiceTest {
       assertThat(meters.get("coppice.agent.round.submitted").tag("run", "named-1").gauge().value())
           .isEqualTo(1);
     }
-    refusesWhatItMisreads(define("newer"));
+    refusesAnotherDefinition(define("changed"));
   }
 
-  /** An older agent reads a newer definition without some of its settings. */
-  private void refusesWhatItMisreads(TrainingPlan run) {
+  private void refusesAnotherDefinition(TrainingPlan run) {
     TrainingRun.Builder read = TrainingRun.newBuilder(run.definition());
     read.setSeed(read.getSeed() + 1);
     EdgeAgent older =
@@ -125,7 +124,7 @@ class AgentServiceTest {
     } finally {
       older.stop();
     }
-    assertThat(older.refusal().orElseThrow()).contains("Run newer has another", "upgrade");
+    assertThat(older.refusal().orElseThrow()).contains("run changed has accepted another");
   }
 
   @Test

@@ -51,10 +51,10 @@ class OlderLogTest {
     writeOlder(Topic.ROUNDS);
     assertThatThrownBy(options::open)
         .isInstanceOf(UserError.class)
-        .hasMessageContaining("has an older format");
+        .hasMessageContaining("has format 21, but");
     assertThatThrownBy(() -> options.createTopics(SIZING))
         .isInstanceOf(UserError.class)
-        .hasMessageContaining("has an older format");
+        .hasMessageContaining("has format 21, but");
 
     TrainingPlans.define(EventLog.of(config), Definitions.run("current").build());
     for (Topic topic : List.of(Topic.RUNS, Topic.AGENTS, Topic.SUBMISSIONS)) {

@@ -30,10 +30,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -78,9 +78,32 @@ final class AuditVerifyCommand extends Subcommand {
     }
     try (EvidenceOption.Open open = evidence.open()) {
       List<FileFault> faults = faults(open);
-      for (TrainingPlan run : runs(open)) {
-        failed |= !verify(open.source(), run, options, faults);
+      List<String> wanted = wanted(open);
+      for (String id : wanted) {
+        try {
+          failed |= !verify(open.source(), open.run(id), options, faults);
+        } catch (UserError refusal) {
+          if (wanted.size() == 1 && faults.isEmpty()) {
+            throw refusal;
+          }
+          printUnchecked(id, refusal, faults);
+        }
       }
+    }
+  }
+
+  /** Damage can make a bundle look newer, so its changed files are the reason then. */
+  private void printUnchecked(String id, UserError refusal, List<FileFault> faults) {
+    failed = true;
+    String reason =
+        faults.isEmpty()
+            ? refusal.getMessage()
+            : "The bundle has changed since its export: " + Figures.list(faults, 3) + ".";
+    if (json) {
+      ObjectNode document = JSON.createObjectNode().put("run", id).put("holds", false);
+      out.println(document.put("unchecked", reason).toPrettyString());
+    } else {
+      err.printVerdict(false, reason);
     }
   }
 
@@ -109,21 +132,24 @@ final class AuditVerifyCommand extends Subcommand {
   }
 
   /** The named run, or the bundle's, or the model file's, or all. */
-  private List<TrainingPlan> runs(EvidenceOption.Open open) {
-    List<TrainingPlan> all = open.runs();
-    if (runId != null || open.bundle().isPresent() || all.isEmpty()) {
-      return List.of(open.run(runId));
+  private List<String> wanted(EvidenceOption.Open open) {
+    if (open.bundle().isPresent()) {
+      return List.of(Objects.requireNonNullElse(runId, open.bundle().get().manifest().runId()));
+    }
+    List<String> all = open.runIds();
+    if (runId != null || all.isEmpty()) {
+      return List.of(runId != null ? runId : open.run(null).id());
     }
     if (modelFile.isPresent()) {
       String claimed = modelFile.get().claim(OnnxFile.RUN);
       return List.of(
-          open.run(all.stream().anyMatch(run -> run.id().equals(claimed)) ? claimed : null));
+          all.stream().anyMatch(id -> id.equals(claimed)) ? claimed : open.run(null).id());
     }
     if (all.size() > 1 && (seal != null || toRound != null || weightsFile.isPresent())) {
       throw UserError.badInput(
           "%s the name of one run: %s.",
           weightsFile.isPresent() ? "An .npz file needs" : "--seal and --to-round need",
-          all.stream().map(TrainingPlan::id).collect(Collectors.joining(", ")));
+          String.join(", ", all));
     }
     return all;
   }

@@ -2,14 +2,17 @@ package io.coppice.console.audit;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFormatException;
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.KnownFeatures;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Path;
@@ -62,6 +65,7 @@ final class EvidenceOption {
       if (owned instanceof OpenLog open) {
         open.log().checkNotArchived(run);
       }
+      Failures.throwIf(KnownFeatures.refusal(run), RefusedRun::error);
       try {
         return TrainingPlan.of(run.definition(), run.since()); // verification names any other fault
       } catch (RuntimeException _) {
@@ -69,9 +73,9 @@ final class EvidenceOption {
       }
     }
 
-    /** All runs, oldest first. */
-    List<TrainingPlan> runs() {
-      return TrainingPlans.among(read(source::runs));
+    /** The ids of all runs, also of those that this version cannot read. */
+    List<String> runIds() {
+      return read(source::catalogue).ids();
     }
 
     private <T> T read(Supplier<T> definitions) {

@@ -109,7 +109,7 @@ final class ModelOption {
   private ModelCard find(EventLog log) throws InterruptedException {
     String name = runId == null ? "" : " " + runId;
     TrainingPlan run =
-        TrainingPlans.all(log).reversed().stream()
+        TrainingPlans.toChooseFrom(log.catalogue(), Optional.ofNullable(runId)).reversed().stream()
             .filter(
                 plan -> runId == null ? plan.algorithm().trainsNetwork() : plan.id().equals(runId))
             .findFirst()

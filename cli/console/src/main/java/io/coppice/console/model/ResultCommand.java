@@ -251,7 +251,7 @@ public final class ResultCommand extends Subcommand {
 
   private RunView finished(OpenLog open) {
     List<TrainingPlan> candidates =
-        TrainingPlans.all(open.log()).stream()
+        TrainingPlans.toChooseFrom(open.log().catalogue(), Optional.ofNullable(runId)).stream()
             .filter(run -> runId == null ? !run.countsRawValues() : run.id().equals(runId))
             .toList();
     return RunView.of(open.log(), candidates).stream()

@@ -6,9 +6,11 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Parameters;
 
 /** The run of a command. */
@@ -38,18 +40,17 @@ final class RunArgument {
   }
 
   private static RunDefinition definition(EventLog log, String runId) {
-    List<RunDefinition> runs = log.runs();
+    RunCatalogue all = log.catalogue();
+    Optional<RunDefinition> found = all.find(Optional.ofNullable(runId));
+    List<RunDefinition> runs = all.runs();
     if (runs.isEmpty()) {
       throw UserError.notYet("The log has no run yet: 'coppice run start' defines one.");
     }
     if (runId != null) {
-      return runs.stream()
-          .filter(run -> run.id().equals(runId))
-          .findFirst()
-          .orElseThrow(
-              () ->
-                  UserError.badInput(
-                      "There is no run " + runId + "; choose from " + names(runs) + "."));
+      return found.orElseThrow(
+          () ->
+              UserError.badInput(
+                  "There is no run " + runId + "; choose from " + names(runs) + "."));
     }
     List<RunDefinition> unfinished =
         runs.size() == 1

@@ -5,12 +5,12 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
-import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.RefusedRun;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import java.util.List;
-import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -28,23 +28,24 @@ final class RunListCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     try (OpenLog open = log.open()) {
-      List<RunDefinition> all = open.log().runs();
-      List<RunView> runs = RunView.of(open.log(), TrainingPlans.among(all)).reversed();
+      RunCatalogue all = open.log().catalogue();
+      List<RunView> runs = RunView.of(open.log(), TrainingPlans.among(all.runs())).reversed();
+      List<RefusedRun> refused = TrainingPlans.refused(all);
       if (json) {
         ArrayNode list = new ObjectMapper().createArrayNode();
         runs.forEach(run -> list.add(RunJson.of(run)));
-        for (RunDefinition run : all) {
-          Optional<String> why = TrainingPlans.refusal(run);
-          if (why.isPresent()) {
-            list.addObject().put("run", run.id()).put("state", "refused").put("warning", why.get());
-          }
+        for (RefusedRun run : refused) {
+          list.addObject()
+              .put("run", run.id())
+              .put("state", "refused")
+              .put("warning", run.sentence());
         }
         out.println(list.toPrettyString());
-      } else if (all.isEmpty()) {
+      } else if (runs.isEmpty() && refused.isEmpty()) {
         out.println("The log has no run yet.");
       } else {
         new StatusText(out).print(runs);
-        all.forEach(run -> TrainingPlans.refusal(run).ifPresent(out::println));
+        refused.forEach(run -> out.println(run.sentence()));
       }
     }
   }

@@ -1,9 +1,12 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.common.user.UserError;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.protocol.log.UnreadableLogException;
+import io.coppice.schemas.NewerRecordException;
+import io.coppice.schemas.NewerSchema;
 import io.coppice.schemas.WrittenSchema;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -26,12 +29,14 @@ import org.apache.avro.specific.SpecificDatumReader;
 final class BundleCursor implements RecordCursor {
 
   private final Path path;
+  private final String runId;
   private final BundleFile listed;
   private final Predicate<String> keys;
   private final long from;
 
   private ContainerReader file;
   private SpecificDatumReader<GenericData.Record> datums;
+  private NewerSchema additions;
 
   private ContainerReader.Block block = new ContainerReader.Block(0, new byte[0], 0);
   private BinaryDecoder decoder;
@@ -46,8 +51,9 @@ final class BundleCursor implements RecordCursor {
    * @param keys selects records by their keys, which may be null
    * @param from the first offset to return
    */
-  BundleCursor(Path directory, BundleFile listed, Predicate<String> keys, long from) {
-    this.path = directory.resolve(listed.name());
+  BundleCursor(BundleEvidence bundle, BundleFile listed, Predicate<String> keys, long from) {
+    this.path = bundle.directory().resolve(listed.name());
+    this.runId = bundle.manifest().runId();
     this.listed = listed;
     this.keys = keys;
     this.from = from;
@@ -95,6 +101,7 @@ final class BundleCursor implements RecordCursor {
     datums =
         new SpecificDatumReader<>(
             file.schema(), EntrySchema.of(listed.topic()), new SpecificData());
+    additions = new NewerSchema(file.schema(), EntrySchema.of(listed.topic()));
     entries = file.skipUpTo(from);
   }
 
@@ -109,6 +116,7 @@ final class BundleCursor implements RecordCursor {
     int start = 0;
     try {
       start = block.length() - decoder.inputStream().available();
+      additions.checkUnused(ByteBuffer.wrap(block.data(), start, block.length() - start));
       LogRecord log =
           EntrySchema.toLog(listed.topic(), listed.partition(), datums.read(null, decoder));
       if (log.offset() <= lastOffset) {
@@ -123,6 +131,8 @@ final class BundleCursor implements RecordCursor {
       entries++;
       lastOffset = log.offset();
       return log;
+    } catch (NewerRecordException e) {
+      throw UserError.failed("%s", e.sentence(runId));
     } catch (IOException | RuntimeException e) {
       throw unreadable(numberAt(start), e);
     }

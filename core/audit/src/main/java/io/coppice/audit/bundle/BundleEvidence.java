@@ -78,7 +78,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
     } catch (RuntimeException e) {
       throw new UnreadableLogException(
           new LogPosition(log.topic(), log.partition(), log.offset()),
-          "this version does not know the run's definition",
+          "the definition is damaged, or needs a newer Coppice",
           e);
     }
   }
@@ -107,7 +107,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
   private RecordCursor cursor(Topic topic, int partition, Predicate<String> keys, long offset) {
     return manifest
         .file(topic, partition)
-        .<RecordCursor>map(file -> new BundleCursor(directory, file, keys, offset))
+        .<RecordCursor>map(file -> new BundleCursor(this, file, keys, offset))
         .orElse(Optional::empty);
   }
 
@@ -189,7 +189,7 @@ public record BundleEvidence(Path directory, BundleManifest manifest) implements
    * file also checks its number of records.
    */
   private List<Long> offsetsFrom(BundleFile file, long from, int most) {
-    try (RecordCursor records = new BundleCursor(directory, file, _ -> true, from)) {
+    try (RecordCursor records = new BundleCursor(this, file, _ -> true, from)) {
       return Stream.generate(records::next)
           .limit(most)
           .flatMap(Optional::stream)

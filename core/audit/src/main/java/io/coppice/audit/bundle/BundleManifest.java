@@ -13,6 +13,7 @@ import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.common.Failures;
+import io.coppice.common.PlainText;
 import io.coppice.common.WholeFile;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LogFormat;
@@ -24,7 +25,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -42,7 +45,7 @@ import java.util.stream.Collectors;
  * @param runId the run whose evidence it is
  * @param exported time of the export, UTC
  * @param log where the log was, for people; one line
- * @param partitions number of partitions of every topic, without internal ones
+ * @param partitions number of partitions of the {@link #FIRST_TOPICS}, and of later ones in use
  * @param head the ledger's end; null if no round was closed
  * @param files in the order of topics and partitions
  * @param digest SHA-256 of {@link #content}, in hexadecimal
@@ -67,6 +70,10 @@ public record BundleManifest(
 
   /** More than any cluster supports. */
   private static final int MAX_PARTITIONS = 1_000_000;
+
+  /** The topics of every manifest. Later ones are listed only if the run has records in them. */
+  static final Set<Topic> FIRST_TOPICS =
+      Collections.unmodifiableSet(EnumSet.range(Topic.RUNS, Topic.REJECTS));
 
   private static final Pattern LINE = Pattern.compile("\\P{Cntrl}{0,1000}");
 
@@ -94,11 +101,9 @@ public record BundleManifest(
     checkArgument(LogKeys.isName(runId), "'%s' is not a run id", runId);
     partitions = new EnumMap<>(partitions);
     for (Topic topic : Topic.values()) {
-      int count = partitions.getOrDefault(topic, 0);
+      int count = partitions.getOrDefault(topic, FIRST_TOPICS.contains(topic) ? 0 : 1);
       checkArgument(
-          topic.isInternal() || (count > 0 && count <= MAX_PARTITIONS),
-          "topic %s has no partitions",
-          topic.suffix());
+          count > 0 && count <= MAX_PARTITIONS, "topic %s has no partitions", topic.suffix());
     }
     files = List.copyOf(files);
     Set<String> names = new HashSet<>();
@@ -149,6 +154,13 @@ public record BundleManifest(
       Failures.throwIf(
           LogFormat.refusal("The bundle " + directory, List.of(json.path("version").asInt())),
           sentence -> new BundleFormatException("%s", sentence));
+      for (Map.Entry<String, JsonNode> topic : json.path("topics").properties()) {
+        if (Topic.bySuffix(topic.getKey()).isEmpty() && lacksNoTopic(json)) {
+          throw new BundleFormatException(
+              "The bundle %s needs a newer Coppice, because this version does not know its topic %.80s.",
+              directory, PlainText.line(topic.getKey()));
+        }
+      }
       return JSON.treeToValue(json, BundleManifest.class);
     } catch (JsonProcessingException e) {
       String problem =
@@ -163,6 +175,10 @@ public record BundleManifest(
     } catch (IOException e) {
       throw new BundleFormatException(e, file + " cannot be read: " + e.getMessage() + ".");
     }
+  }
+
+  private static boolean lacksNoTopic(JsonNode manifest) {
+    return FIRST_TOPICS.stream().allMatch(topic -> manifest.path("topics").has(topic.suffix()));
   }
 
   void write(Path directory) throws IOException {

@@ -127,6 +127,13 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
           copy(topic);
         }
       }
+      // Older versions refuse a manifest with a topic that they do not know.
+      partitions
+          .keySet()
+          .removeIf(
+              topic ->
+                  !BundleManifest.FIRST_TOPICS.contains(topic)
+                      && files.stream().noneMatch(file -> file.topic() == topic));
       files.sort(Comparator.comparing(BundleFile::topic).thenComparing(BundleFile::partition));
       return BundleManifest.of(
           coppice,

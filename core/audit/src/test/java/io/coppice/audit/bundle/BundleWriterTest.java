@@ -216,7 +216,7 @@ class BundleWriterTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"-1, an older format", "1, a newer format"})
+  @CsvSource({"-1, has format 21", "1, needs a newer Coppice"})
   void refusesAnotherFormatWithoutCallingItChanged(int step, String format) throws IOException {
     write(run.run());
     Path manifest = bundle.resolve("manifest.json");
@@ -227,7 +227,7 @@ class BundleWriterTest {
             .replace(version + LogFormat.CURRENT, version + (LogFormat.CURRENT + step)));
     assertThatThrownBy(() -> BundleEvidence.open(bundle))
         .isInstanceOf(BundleFormatException.class)
-        .hasMessageStartingWith("The bundle " + bundle + " has " + format);
+        .hasMessageStartingWith("The bundle " + bundle + " " + format);
   }
 
   @ParameterizedTest

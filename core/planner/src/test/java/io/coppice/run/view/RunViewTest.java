@@ -381,7 +381,7 @@ class RunViewTest {
         view,
         Topic.METRICS,
         serdes.metrics,
-        new MetricEntry("run", Absence.of(run, "a", AbsenceReason.DATA, keys.getPrivate())));
+        new MetricEntry("run", Absence.of(run.id(), "a", AbsenceReason.DATA, keys.getPrivate())));
   }
 
   /** The loss of predicted numbers need not agree with R², and R² may be below 0. */

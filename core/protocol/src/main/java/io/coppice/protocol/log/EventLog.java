@@ -10,10 +10,12 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.ClusterConfig;
+import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
+import io.coppice.schemas.RunAccepted;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.RunCommand;
@@ -28,8 +30,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
@@ -149,15 +150,19 @@ public record EventLog(
    *     agree
    */
   public void read(RunDefinition run, Topic topic, long since, Consumer<Entry> action) {
-    try (LogReader reader = reader(run.id())) {
+    read(run.id(), topic, since, action);
+  }
+
+  private void read(String runId, Topic topic, long since, Consumer<Entry> action) {
+    try (LogReader reader = reader(runId)) {
       reader.followSince(
           List.of(topic),
-          LogKeys.runPartition(run.id(), reader.partitions(topic)),
+          LogKeys.runPartition(runId, reader.partitions(topic)),
           since - RunDefinition.CLOCK_SLACK_MILLIS);
       readToEnd(
           reader,
           entry -> {
-            if (LogKeys.isOfRun(entry.key(), run.id())) {
+            if (LogKeys.isOfRun(entry.key(), runId)) {
               action.accept(entry);
             }
           });
@@ -194,42 +199,45 @@ public record EventLog(
 
   // Runs
 
-  /** All runs, oldest first. Logs a warning for records that define none. */
-  public List<RunDefinition> runs() {
-    return runs(new IgnoredLog());
+  /** All runs, also the unreadable ones. Logs a warning for records that define none. */
+  public RunCatalogue catalogue() {
+    return definitions().catalogue(run -> ledgerHas(run, RunAccepted.class));
   }
 
-  /**
-   * All runs, oldest first.
-   *
-   * @param ignored gets every record that defines no run, and every second definition of a run
-   */
-  public List<RunDefinition> runs(IgnoredRecord.Listener ignored) {
-    Map<String, RunDefinition> runs = new HashMap<>();
+  /** The runs that this version can read, oldest first. */
+  public List<RunDefinition> runs() {
+    return definitions().catalogue(_ -> false).runs();
+  }
+
+  private DefinitionReader definitions() {
+    DefinitionReader definitions = new DefinitionReader(serdes, new IgnoredLog());
     try (LogReader reader = reader()) {
       int partitions = reader.partitions(Topic.RUNS);
       reader.followFromStart(Topic.RUNS);
-      readToEnd(
-          reader,
-          entry ->
-              RunRecords.definition(entry, serdes, partitions, ignored)
-                  .filter(found -> runs.putIfAbsent(found.id(), found) != null)
-                  .ifPresent(
-                      again ->
-                          ignored.ignored(
-                              new IgnoredRecord(
-                                  LogPosition.of(entry),
-                                  IgnoredRecord.Reason.DUPLICATE,
-                                  "Run " + again.id() + " is already defined."))));
+      readToEnd(reader, entry -> definitions.take(entry, partitions));
     }
-    return runs.values().stream().sorted(Comparator.comparingLong(RunDefinition::since)).toList();
+    return definitions;
   }
 
-  /** A run by its id; the newest if the id is empty. */
+  /** Whether the ledger has an event of a type. Unlike {@link #state}, it needs no definition. */
+  public boolean ledgerHas(RefusedRun run, Class<? extends SpecificRecord> event) {
+    AtomicBoolean isFound = new AtomicBoolean();
+    read(
+        run.id(),
+        Topic.ROUNDS,
+        run.since(),
+        entry -> {
+          if (LogRecord.of(entry, serdes).value() instanceof LedgerEntry found
+              && event.isInstance(found.getEvent())) {
+            isFound.set(true);
+          }
+        });
+    return isFound.get();
+  }
+
+  /** See {@link RunCatalogue#find}. */
   public Optional<RunDefinition> find(Optional<String> runId) {
-    return runs().stream()
-        .filter(run -> runId.isEmpty() || run.id().equals(runId.get()))
-        .reduce((older, newer) -> newer);
+    return catalogue().find(runId);
   }
 
   /**

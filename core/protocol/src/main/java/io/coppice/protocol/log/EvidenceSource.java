@@ -13,13 +13,21 @@ import java.util.function.BiConsumer;
  */
 public interface EvidenceSource extends AutoCloseable {
 
-  /** All runs, oldest first. */
+  /** The runs that this version can read, oldest first. */
   List<RunDefinition> runs();
+
+  /** All runs, also the unreadable ones. */
+  default RunCatalogue catalogue() {
+    return new RunCatalogue(runs(), List.of());
+  }
 
   /** Number of partitions of a topic; 0 if the source lacks it. */
   int partitions(Topic topic);
 
-  /** Reads a run's records in a partition from the beginning. */
+  /**
+   * Reads a run's records in a partition from the beginning. Every cursor throws a {@link
+   * io.coppice.common.user.UserError} at a record that shows that the run needs a newer Coppice.
+   */
   RecordCursor read(RunDefinition run, Topic topic, int partition);
 
   /** Reads a run's records in a partition from an offset. */
@@ -51,11 +59,9 @@ public interface EvidenceSource extends AutoCloseable {
   /** Tells the user how far a slow check of this evidence has come. */
   default void tellProgress(String line) {}
 
-  /** A run by its id; the newest if the id is empty. */
+  /** See {@link RunCatalogue#find}. */
   default Optional<RunDefinition> find(Optional<String> runId) {
-    return runId.isEmpty()
-        ? runs().stream().reduce((older, newer) -> newer)
-        : runs().stream().filter(run -> run.id().equals(runId.get())).findFirst();
+    return catalogue().find(runId);
   }
 
   /**

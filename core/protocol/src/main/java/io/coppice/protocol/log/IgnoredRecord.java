@@ -11,6 +11,8 @@ public record IgnoredRecord(LogPosition at, Reason reason, String detail) {
   public enum Reason {
     /** The record does not match the topic's schema. */
     UNDECODABLE,
+    /** The record uses something that a later version of Coppice has added. */
+    NEWER,
     /** The record does not belong to the run, or has the wrong key or partition. */
     MISPLACED,
     /** The record's digest does not match its content. */

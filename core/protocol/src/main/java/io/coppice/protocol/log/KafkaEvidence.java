@@ -1,6 +1,7 @@
 package io.coppice.protocol.log;
 
 import io.coppice.common.Failures;
+import io.coppice.common.user.UserError;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.schemas.LogKeys;
@@ -36,7 +37,7 @@ public final class KafkaEvidence implements EvidenceSource {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   private final EventLog log;
-  private final List<RunDefinition> runs;
+  private final RunCatalogue catalogue;
   private final Map<Topic, Integer> partitions = new EnumMap<>(Topic.class);
 
   private final boolean isShared;
@@ -53,15 +54,15 @@ public final class KafkaEvidence implements EvidenceSource {
    * different cursors.
    */
   public KafkaEvidence(EventLog log) {
-    this(log, log.runs(), false);
+    this(log, log.catalogue(), false);
   }
 
-  private KafkaEvidence(EventLog log, List<RunDefinition> runs, boolean isShared) {
+  private KafkaEvidence(EventLog log, RunCatalogue catalogue, boolean isShared) {
     this.log = log;
-    this.runs = runs;
+    this.catalogue = catalogue;
     this.isShared = isShared;
     this.progress = log.transport()::tellProgress;
-    this.common = new Connection(isShared ? reader(runs.getFirst()) : log.direct().reader());
+    this.common = new Connection(isShared ? reader(runs().getFirst()) : log.direct().reader());
   }
 
   private LogReader reader(RunDefinition run) {
@@ -74,7 +75,7 @@ public final class KafkaEvidence implements EvidenceSource {
    * them at a time.
    */
   public static KafkaEvidence live(EventLog log, RunDefinition run) {
-    return new KafkaEvidence(log, List.of(run), true);
+    return new KafkaEvidence(log, new RunCatalogue(List.of(run), List.of()), true);
   }
 
   /** Lets the cursors of {@link #live} evidence read up to the present end of the log. */
@@ -94,7 +95,12 @@ public final class KafkaEvidence implements EvidenceSource {
 
   @Override
   public List<RunDefinition> runs() {
-    return runs;
+    return catalogue.runs();
+  }
+
+  @Override
+  public RunCatalogue catalogue() {
+    return catalogue;
   }
 
   @Override
@@ -170,6 +176,17 @@ public final class KafkaEvidence implements EvidenceSource {
     };
   }
 
+  private LogRecord decode(RunDefinition run, Entry entry) {
+    return LogRecord.of(
+        entry,
+        log.serdes(),
+        newer -> {
+          if (entry.topic() != Topic.RUNS) { // a second definition never counts
+            throw UserError.failed("%s", newer.sentence(run.id()));
+          }
+        });
+  }
+
   @Override
   public void close() {
     common.reader.close();
@@ -189,7 +206,7 @@ public final class KafkaEvidence implements EvidenceSource {
       while (true) {
         for (Entry entry = entries.poll(); entry != null; entry = entries.poll()) {
           if (LogKeys.isOfRun(entry.key(), run.id())) {
-            return Optional.of(LogRecord.of(entry, log.serdes()));
+            return Optional.of(decode(run, entry));
           }
         }
         if (reader.hasReachedEnd(place.topic(), place.partition())) {

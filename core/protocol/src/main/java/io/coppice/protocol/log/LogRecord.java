@@ -2,8 +2,10 @@ package io.coppice.protocol.log;
 
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.schemas.LogSerdes;
+import io.coppice.schemas.NewerRecordException;
 import io.coppice.schemas.Topic;
 import java.nio.ByteBuffer;
+import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.errors.SerializationException;
 
@@ -30,11 +32,19 @@ public record LogRecord(
 
   /** Decodes a record of the log as far as that is possible. */
   public static LogRecord of(Entry entry, LogSerdes serdes) {
+    return of(entry, serdes, _ -> {});
+  }
+
+  /** Like {@link #of(Entry, LogSerdes)}, and reports a record that needs a newer Coppice. */
+  static LogRecord of(Entry entry, LogSerdes serdes, Consumer<NewerRecordException> onNewer) {
     SpecificRecord value = null;
     String fault = null;
     try {
       value = serdes.of(entry.topic()).deserialize(entry.topic().suffix(), entry.value());
     } catch (SerializationException e) {
+      if (e instanceof NewerRecordException newer) {
+        onNewer.accept(newer);
+      }
       fault = e.getMessage();
     }
     return new LogRecord(

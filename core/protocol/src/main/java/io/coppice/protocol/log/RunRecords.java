@@ -11,6 +11,7 @@ import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.MaskPublished;
 import io.coppice.schemas.MetricEntry;
+import io.coppice.schemas.NewerRecordException;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
@@ -174,6 +175,8 @@ public final class RunRecords {
     }
     try {
       return serde.deserialize(entry.topic().suffix(), entry.value());
+    } catch (NewerRecordException e) {
+      throw new UnfitRecordException(Reason.NEWER, "%s", e.sentence(entry.key()));
     } catch (SerializationException e) {
       throw new UnfitRecordException(Reason.UNDECODABLE, "The record is %s.", e.getMessage());
     }

@@ -6,16 +6,22 @@ import io.coppice.common.PlainText;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
+import io.coppice.protocol.log.RefusedRun;
+import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.Problem;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import java.nio.ByteBuffer;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.kafka.common.errors.SerializationException;
 
 /**
@@ -53,18 +59,88 @@ public final class TrainingPlans {
    * @throws UserError if the definition is invalid; its message is the {@link #refusal}
    */
   public static TrainingPlan require(RunDefinition run) {
-    return of(run).orElseThrow(() -> UserError.failed("%s", refusal(run).orElseThrow()));
+    return of(run).orElseThrow(() -> refusal(run).orElseThrow().error());
   }
 
-  /** A definition's {@link #fault} as a message for the user, with the run's id. */
-  public static Optional<String> refusal(RunDefinition run) {
+  /** A definition's {@link #fault} as a message for the user. */
+  public static Optional<RefusedRun> refusal(RunDefinition run) {
+    String invalid = "Agents and keepers of this version refuse run %s: %s";
     return fault(run)
         .map(
             fault ->
-                "Agents and keepers of this version refuse run %s: %s".formatted(run.id(), fault));
+                KnownFeatures.refusal(run)
+                    .orElse(
+                        new RefusedRun(run.id(), run.since(), invalid.formatted(run.id(), fault))));
   }
 
-  /** All plans of a log, oldest first. */
+  /**
+   * Why an agent or a keeper cannot take part in a run. In a private run, it also repeats the
+   * decisions of the policy, and verifies the runs that this one continues.
+   *
+   * @param all is asked only for a private run that continues another one
+   */
+  public static Optional<RefusedRun> partnersRefusal(
+      RunDefinition run, Supplier<RunCatalogue> all) {
+    if (!run.isPrivate()) {
+      return refusal(run);
+    }
+    return refusal(run)
+        .or(() -> KnownFeatures.refusal(run))
+        .or(() -> run.continuesFrom().flatMap(_ -> newerAncestor(run, all.get())));
+  }
+
+  private static Optional<RefusedRun> newerAncestor(RunDefinition run, RunCatalogue all) {
+    Set<String> series = Set.copyOf(run.lineage(all.runs()));
+    return newer(all)
+        .filter(earlier -> series.contains(earlier.id()))
+        .findFirst()
+        .map(
+            earlier ->
+                new RefusedRun(
+                    run.id(),
+                    run.since(),
+                    "Run %s continues %s. %s"
+                        .formatted(run.id(), earlier.id(), earlier.sentence())));
+  }
+
+  private static Stream<RefusedRun> newer(RunCatalogue all) {
+    return Stream.concat(
+        all.unreadable().stream(),
+        all.runs().stream().flatMap(run -> KnownFeatures.refusal(run).stream()));
+  }
+
+  /** The runs that have no plan, oldest first. A listing must name them. */
+  public static List<RefusedRun> refused(RunCatalogue all) {
+    return Stream.concat(
+            all.unreadable().stream(), all.runs().stream().flatMap(run -> refusal(run).stream()))
+        .sorted(Comparator.comparingLong(RefusedRun::since))
+        .toList();
+  }
+
+  /**
+   * The plans among which a command chooses a run, oldest first.
+   *
+   * @param runId the run that the user has named; empty if the command takes the newest one
+   * @throws UserError if the named run has no plan, or the newest one needs a newer Coppice.
+   *     Otherwise the command would deny that it exists, or silently take an older one
+   */
+  public static List<TrainingPlan> toChooseFrom(RunCatalogue all, Optional<String> runId) {
+    all.find(runId)
+        .filter(run -> runId.isPresent() || KnownFeatures.refusal(run).isPresent())
+        .ifPresent(TrainingPlans::require);
+    return among(all.runs());
+  }
+
+  /** The plans of the runs that a partner's version can take part in, oldest first. */
+  public static List<TrainingPlan> joinable(EventLog log) {
+    RunCatalogue all = log.catalogue();
+    boolean knowsAll = newer(all).findAny().isEmpty();
+    return among(all.runs()).stream()
+        .filter(run -> knowsAll || partnersRefusal(run, () -> all).isEmpty())
+        .toList();
+  }
+
+  /** All plans of a log, oldest first. The other runs are {@link #refused}. */
   public static List<TrainingPlan> all(EventLog log) {
     return among(log.runs());
   }
@@ -74,10 +150,10 @@ public final class TrainingPlans {
     return runs.stream().flatMap(run -> of(run).stream()).toList();
   }
 
-  /** The plan of a run; the newest if the id is empty. */
+  /** The plan of a run, if it has one; the newest plan if the id is empty. */
   public static Optional<TrainingPlan> find(EventLog log, Optional<String> runId) {
     return runId.isPresent()
-        ? log.find(runId).flatMap(TrainingPlans::of)
+        ? new RunCatalogue(log.runs(), List.of()).find(runId).flatMap(TrainingPlans::of)
         : all(log).reversed().stream().findFirst();
   }
 

@@ -34,12 +34,11 @@ public final class Absence {
    * Builds and signs the statement. It has only a coarse reason, because the details may reveal
    * data. Those stay in the agent's own log.
    */
-  public static AgentAbsent of(
-      RunDefinition run, String agentId, AbsenceReason reason, PrivateKey key) {
+  public static AgentAbsent of(String runId, String agentId, AbsenceReason reason, PrivateKey key) {
     AgentAbsent absent =
         new AgentAbsent(
             agentId, reason, Instant.now().truncatedTo(ChronoUnit.MILLIS), ByteBuffer.allocate(0));
-    absent.setSignature(Signatures.sign(content(run, absent), key));
+    absent.setSignature(Signatures.sign(content(runId, absent), key));
     return absent;
   }
 
@@ -52,12 +51,12 @@ public final class Absence {
   public static void tell(
       TransactionalWriter writer,
       EventLog log,
-      RunDefinition run,
+      String runId,
       String name,
       Optional<AbsenceReason> reason,
       PrivateKey key) {
     writer.sendMetric(log.serdes(), new AgentPresent(name, CoppiceVersion.read()));
-    reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(run, name, why, key)));
+    reason.ifPresent(why -> writer.sendMetric(log.serdes(), of(runId, name, why, key)));
   }
 
   /**
@@ -68,14 +67,14 @@ public final class Absence {
     return run.trustedKey(absent.getAgentId())
         .or(() -> run.isPrivate() ? run.partnerKey(absent.getAgentId()) : Optional.empty())
         .map(Signatures::publicKey)
-        .map(key -> Signatures.isSigned(content(run, absent), absent.getSignature(), key))
+        .map(key -> Signatures.isSigned(content(run.id(), absent), absent.getSignature(), key))
         .orElse(run.definition().getTrustedKeys() == null);
   }
 
-  private static ByteBuffer content(RunDefinition run, AgentAbsent absent) {
+  private static ByteBuffer content(String runId, AgentAbsent absent) {
     return ContentDigest.ofValues(
         "AgentAbsent",
-        run.id(),
+        runId,
         absent.getAgentId(),
         absent.getReason().name(),
         absent.getSince().toEpochMilli());
@@ -115,7 +114,7 @@ public final class Absence {
                   + " 'coppice invite --again' and '--withdraw', and end the run with 'coppice run finish'."
                   + " If a withdrawn partner is really back, the owner can confirm that in 'coppice join'";
           case DEFINITION ->
-              "the partner's version of Coppice does not know the run's algorithm or network, or finds the definition invalid";
+              "the partner needs a newer Coppice for this run, or finds its definition invalid; the partner's own terminal says why";
           case LOG ->
               "the partner's Coppice is too old for the run, or the log is invalid; 'coppice audit verify' checks the log";
         };

@@ -1,11 +1,11 @@
 package io.coppice.page.live;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.coppice.protocol.log.DefinitionReader;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
-import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunView;
@@ -13,7 +13,6 @@ import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -84,7 +83,8 @@ public final class LiveLog implements AutoCloseable {
   /** Reads the log once, from its start. After a failure, a new follower starts from nothing. */
   private final class Follower extends RestartingWorker.Work {
     private final LiveRuns state = new LiveRuns(masks);
-    private final Set<String> defined = new HashSet<>();
+    private final DefinitionReader definitions =
+        new DefinitionReader(log.serdes(), new IgnoredLog());
     private long entries;
 
     @Override
@@ -123,18 +123,24 @@ public final class LiveLog implements AutoCloseable {
       Map<Boolean, List<Entry>> read =
           reader.poll(POLL).stream()
               .collect(Collectors.partitioningBy(entry -> entry.topic() == Topic.RUNS));
-      read.get(true).forEach(entry -> define(entry, reader));
+      boolean addsAll = true;
+      for (Entry entry : read.get(true)) {
+        addsAll &= define(entry, reader);
+      }
+      if (!addsAll) {
+        state.refuse(TrainingPlans.refused(log.catalogue()));
+      }
       state.take(read.get(false));
       entries += read.get(false).size();
     }
 
-    private void define(Entry entry, LogReader reader) {
-      RunRecords.definition(entry, log.serdes(), reader.partitions(Topic.RUNS), new IgnoredLog())
-          .filter(run -> defined.add(run.id()))
-          .flatMap(TrainingPlans::of)
-          .ifPresent(
-              run ->
-                  state.add(new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log))));
+    /** Returns whether the record has added a run. */
+    private boolean define(Entry entry, LogReader reader) {
+      Optional<TrainingPlan> plan =
+          definitions.take(entry, reader.partitions(Topic.RUNS)).flatMap(TrainingPlans::of);
+      plan.ifPresent(
+          run -> state.add(new RunView(log.serdes(), run, reader, () -> TrainingPlans.all(log))));
+      return plan.isPresent();
     }
   }
 }

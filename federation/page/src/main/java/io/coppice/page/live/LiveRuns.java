@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader.Entry;
+import io.coppice.protocol.log.RefusedRun;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ final class LiveRuns {
   private final MaskStore masks;
   private final Map<String, LiveRun> runs = new LinkedHashMap<>();
   private final List<Entry> early = new ArrayList<>();
+  private List<RefusedRun> refused = List.of();
   private long version = 1;
   private double read;
   private long newestAt;
@@ -47,6 +49,12 @@ final class LiveRuns {
     List<Entry> waiting = early.stream().filter(e -> id.equals(e.key())).toList();
     early.removeAll(waiting);
     take(waiting);
+  }
+
+  /** Sets the runs that this version cannot show. */
+  synchronized void refuse(List<RefusedRun> all) {
+    refused = all;
+    version++;
   }
 
   /** Applies the next records of ledgers, masks, submissions and metrics. */
@@ -111,6 +119,7 @@ final class LiveRuns {
         since.startsWith(name + "-") ? Long.parseLong(since.substring(name.length() + 1)) : 0;
     ObjectNode json = JSON.createObjectNode().put("version", version());
     json.put("whole", known == 0).put("read", read).put("now", System.currentTimeMillis());
+    refused.forEach(run -> json.withObjectProperty("refused").put(run.id(), run.sentence()));
     ArrayNode statuses = json.putArray("runs");
     ObjectNode details = json.putObject("details");
     for (LiveRun run : runs.values()) {

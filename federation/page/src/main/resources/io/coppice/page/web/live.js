@@ -18,6 +18,7 @@ export class Live {
     this.changed = changed;
     this.statuses = new Map();
     this.details = new Map(wanted.map((id) => [id, emptyRun()]));
+    this.refused = new Map(); // why this version cannot show a run, by its id
     this.read = 0;
     this.connected = undefined; // not known yet
     this.version = '';
@@ -69,6 +70,7 @@ export class Live {
     this.version = news.version;
     this.read = news.read;
     this.fault = news.fault;
+    this.refused = new Map(Object.entries(news.refused ?? {}));
     this.clock = news.now - Date.now();
     news.runs.forEach((status) => this.statuses.set(status.run, status));
     Object.entries(news.details).forEach(([id, changes]) => merge(this.details.get(id), changes));

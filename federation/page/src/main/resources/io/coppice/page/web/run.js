@@ -22,7 +22,8 @@ export function runView(live, redraw) {
   const status = live.statuses.get(id);
   const run = live.details.get(id);
   if (!status || !run.about) {
-    return html`<main><p class="lead">${live.read === 1 ? `There is no run ${id}.` : 'Reading the log …'}</p></main>`;
+    const why = live.refused.get(id) ?? (live.read === 1 ? `There is no run ${id}.` : 'Reading the log …');
+    return html`<main><p class="lead">${why}</p></main>`;
   }
   const moment = momentOf(live, status, run);
   return html`

@@ -18,6 +18,7 @@ export function runsView(live) {
     <main>
       <h1>${title(runs, live)}</h1>
       ${live.fault ? html`<p class="lead">${live.fault}</p>` : nothing}
+      ${[...live.refused.values()].map((why) => html`<p class="warning">${why}</p>`)}
       ${calls.length === 0
         ? nothing
         : html`<ul class="trouble">
@@ -38,7 +39,7 @@ function title(runs, live) {
   if (!live.connected) return 'No connection; retrying';
   if (live.fault) return 'The log cannot be read';
   if (live.read < 1) return `Reading the log, ${Math.floor(100 * live.read)}\u00a0%`;
-  if (runs.length === 0) return 'No run yet';
+  if (runs.length === 0 && live.refused.size === 0) return 'No run yet';
   const active = runs.filter((run) => run.state === 'running').length;
   return active === 0 ? count(runs.length, 'run') : `${count(active, 'run')} in training`;
 }

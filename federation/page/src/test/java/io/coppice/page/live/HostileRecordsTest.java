@@ -152,7 +152,7 @@ class HostileRecordsTest {
   private void writeRun() {
     ledger(new RunAccepted(run.digestBytes(), Instant.EPOCH));
     metric(new AgentPresent("a", "1.0"));
-    metric(Absence.of(run, "b", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate()));
+    metric(Absence.of(run.id(), "b", AbsenceReason.DATA, Signatures.newKeyPair().getPrivate()));
     ledger(new AgentAccepted("a", Definitions.anyKey(), 100, 100L, Instant.EPOCH));
     MaskPublished mask = fullMask();
     log.add(raw(Topic.MASKS, mask));

@@ -1,0 +1,164 @@
+package io.coppice.run.settings;
+
+import io.coppice.common.Diagnostic;
+import io.coppice.engine.nn.Architecture;
+import io.coppice.protocol.RunDefinition;
+import io.coppice.protocol.log.RefusedRun;
+import io.coppice.run.Algorithm;
+import io.coppice.run.ImportedNetwork;
+import io.coppice.run.Setting;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.schemas.NewerRecordException;
+import io.coppice.schemas.NewerSchema;
+import io.coppice.schemas.NewerSchema.Addition;
+import io.coppice.schemas.RecordCopies;
+import io.coppice.schemas.ReleasedSchemas;
+import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.apache.avro.Schema;
+import org.apache.avro.message.RawMessageEncoder;
+import org.apache.avro.specific.SpecificData;
+
+/**
+ * What one version of Coppice knows of a run's definition. A run that uses more needs a newer one.
+ *
+ * @param schema that version's schema of a definition
+ * @param names the algorithms, built-in networks and policies that it has
+ */
+public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> names) {
+
+  private static final KnownFeatures INSTALLED =
+      new KnownFeatures(
+          TrainingRun.getClassSchema(),
+          Map.of(
+              Settings.ALGORITHM, Algorithm.all().stream().map(Algorithm::name).toList(),
+              Settings.NETWORK, Architecture.networks(),
+              Settings.POLICY, MaskPolicy.all().stream().map(MaskPolicy::name).toList()));
+
+  /** What the first released version knows. Partners may still have it, so never add to this. */
+  public static KnownFeatures ofFirstVersion() {
+    return new KnownFeatures(
+        ReleasedSchemas.firstRun(),
+        Map.of(
+            Settings.ALGORITHM,
+            words("dpsgd dpsgd-table fedavg fedavg-table histograms solve"),
+            Settings.NETWORK,
+            words(
+                "conv1d conv2 conv2-paper conv4 lenet5 logistic medium mlp resnet18 shallow tabular"
+                    + " tiny vgg11 vgg11-paper"),
+            Settings.POLICY,
+            words("magnitude none probe prunefl surgeon units")));
+  }
+
+  private static List<String> words(String text) {
+    return List.of(text.split(" "));
+  }
+
+  /** Refuses a run whose algorithm, network or policy is not installed. */
+  public static Optional<RefusedRun> refusal(RunDefinition run) {
+    return INSTALLED
+        .unknownNames(run.definition())
+        .findFirst()
+        .map(
+            name ->
+                new NewerRecordException(List.of(name)).sentence(run.id())
+                    + (name.field().equals(Settings.NETWORK.field())
+                        ? ""
+                        : " If that is a plug-in, add its jar to COPPICE_CLASSPATH."))
+        .map(sentence -> new RefusedRun(run.id(), run.since(), sentence));
+  }
+
+  /** For the operator: each reason why partners with this version cannot take part in a run. */
+  public List<Diagnostic> warnings(TrainingRun run) {
+    return usedBeyond(run).stream()
+        .map(
+            used ->
+                setting(used)
+                    .map(setting -> warning(setting.key(), "use " + option(setting, used, run)))
+                    .orElseGet(() -> warning(used.toString(), "upgrade them")))
+        .distinct()
+        .toList();
+  }
+
+  /** Like {@link #warnings}, for the earlier runs of a series, which partners verify, too. */
+  public Optional<Diagnostic> warningOfSeries(
+      RunDefinition run, List<? extends RunDefinition> all) {
+    List<String> series =
+        run.lineage(Stream.concat(all.stream(), Stream.of(run)).toList()).stream().skip(1).toList();
+    return all.stream()
+        .filter(earlier -> series.contains(earlier.id()))
+        .filter(earlier -> !usedBeyond(earlier.definition()).isEmpty())
+        .findFirst()
+        .map(earlier -> warning("the model of run " + earlier.id(), "leave out --from"));
+  }
+
+  private static Diagnostic warning(String feature, String remedy) {
+    return Diagnostic.warning(
+        "needs-newer-partners",
+        "This run needs a newer Coppice than the first version at every partner, because it uses %s. To include partners who have not upgraded, %s.",
+        feature,
+        remedy);
+  }
+
+  private List<Addition> usedBeyond(TrainingRun run) {
+    try {
+      var bytes =
+          new RawMessageEncoder<TrainingRun>(run.getSpecificData(), run.getSchema()).encode(run);
+      List<Addition> fields = new NewerSchema(run.getSchema(), schema).usedBy(bytes);
+      return Stream.concat(unknownNames(run), fields.stream()).toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** An imported network has a name of its own, and a run without a network has none. */
+  private Stream<Addition> unknownNames(TrainingRun run) {
+    boolean namesNetwork =
+        ImportedNetwork.isBuiltIn(run)
+            && (run.getAlgorithm() == null
+                || Algorithm.find(run.getAlgorithm()).filter(Algorithm::trainsNetwork).isPresent());
+    return Stream.of(Settings.ALGORITHM, Settings.NETWORK, Settings.POLICY)
+        .filter(setting -> namesNetwork || !setting.equals(Settings.NETWORK))
+        .flatMap(
+            setting ->
+                setting.text(run).filter(name -> !names.get(setting).contains(name)).stream()
+                    .map(name -> new Addition(setting.field(), Optional.of(name))));
+  }
+
+  /** The setting with which users can avoid an addition. */
+  static Optional<Setting<?>> setting(Addition used) {
+    return Settings.ALL.stream().filter(one -> one.field().equals(used.field())).findFirst();
+  }
+
+  /** The schema's default of an added field is the earlier behaviour. */
+  private String option(Setting<?> setting, Addition used, TrainingRun run) {
+    String set = "--set " + setting.key() + "=";
+    if (names.containsKey(setting)) {
+      return set + "NAME with one of " + String.join(", ", names.get(setting));
+    }
+    Schema.Field field = field(used.value().isEmpty() ? run.getSchema() : schema, used.field());
+    Schema type = field.schema();
+    TrainingRun earlier = RecordCopies.of(run);
+    setting.set(
+        earlier,
+        field.hasDefaultValue()
+            ? SpecificData.get().getDefaultValue(field)
+            : SpecificData.get().createEnum(type.getEnumSymbols().getFirst(), type));
+    return set + setting.text(earlier).orElse("none");
+  }
+
+  private static Schema.Field field(Schema record, String path) {
+    String[] parts = path.split("\\.", 2);
+    Schema.Field field = record.getField(parts[0]);
+    if (parts.length == 1) {
+      return field;
+    }
+    return field(
+        field.schema().isUnion() ? field.schema().getTypes().getLast() : field.schema(), parts[1]);
+  }
+}
