@@ -37,10 +37,6 @@ public final class AgentProgram extends Program {
 
   private static final Logger LOG = LoggerFactory.getLogger(AgentProgram.class);
 
-  /** The options with which an agent used to refuse open runs. */
-  private static final List<String> FORMER_PROTECTIONS =
-      List.of("PRIVACY", "PARTNERS", "KEEPERS", "MAX_EPSILON", "DEFINITION");
-
   @Parameters(index = "0", arity = "0..1", paramLabel = "INVITATION")
   private Path invitationFile;
 
@@ -82,7 +78,6 @@ public final class AgentProgram extends Program {
   @Override
   protected void prepare(ClusterOptions cluster) {
     threads.apply();
-    refuseFormerProtections();
     runs.forEach(run -> LogKeys.checkGivenName("--run", run));
     String name;
     AgentKey signing;
@@ -120,17 +115,6 @@ public final class AgentProgram extends Program {
     } else {
       AgentData unchanging = reader.get();
       own = _ -> unchanging;
-    }
-  }
-
-  /** An unknown option is an error, but an unknown variable would silently expose the updates. */
-  private static void refuseFormerProtections() {
-    for (String option : FORMER_PROTECTIONS) {
-      if (!System.getenv().getOrDefault("COPPICE_AGENT_" + option, "").isBlank()) {
-        throw UserError.badInput(
-            "COPPICE_AGENT_%s is set, but 'coppice agent' takes part only in open runs: use 'coppice join' for private ones.",
-            option);
-      }
     }
   }
 
