@@ -11,6 +11,7 @@ import com.sun.net.httpserver.SimpleFileServer;
 import io.coppice.common.model.Weights;
 import io.coppice.console.CommandRun;
 import io.coppice.console.Coppice;
+import io.coppice.console.names.JsonKeys;
 import io.coppice.data.DataSpec;
 import io.coppice.data.ImageFit;
 import io.coppice.data.PixelScaling;
@@ -183,6 +184,16 @@ class VideoPredictionTest {
         "-f lavfi -i color=0x008000:s=160x90:r=10:d=3[a];color=red:s=20x20:r=10[b];color=blue:s=20x20:r=10[c];"
             + "[a][b]overlay=x=80*t-30:y=10:shortest=1[d];[d][c]overlay=x=170-80*t:y=60:shortest=1 -c:v png",
         "squares.mkv");
+  }
+
+  @Test
+  void jsonKeepsItsKeys() throws Exception {
+    Path video = squares();
+    JsonKeys keys = new JsonKeys();
+    for (String mode : List.of("--objects", "--no-objects")) {
+      keys.add(mode, run(COLOURS, video, mode, "--region=lawn=0,35,20,55", "--json").out());
+    }
+    keys.check("json-predict-video");
   }
 
   @Test

@@ -16,9 +16,12 @@ import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.testing.Definitions;
+import io.coppice.testing.PinnedNames;
 import io.coppice.testing.Submissions;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -55,10 +58,24 @@ class MetricsDocsTest {
 
     try (AgentService bystander = cluster.bystander("agent-2")) {
       assertThat(bystander.phases()).isEmpty();
-      String table = MetricTable.of(cluster.scrape());
+      String exposition = cluster.scrape();
+      PinnedNames.check("metrics", names(exposition));
+      String table = MetricTable.of(exposition);
       Files.writeString(Path.of("target", "metrics.md"), table);
       assertThat(MetricTable.docs()).contains(table);
     }
+  }
+
+  /** Our metrics, each alone and with each of its labels. */
+  private static List<String> names(String exposition) {
+    List<String> names = new ArrayList<>();
+    for (MetricTable.Metric metric : MetricTable.exported(exposition)) {
+      if (metric.name().startsWith("coppice_")) {
+        names.add(metric.name());
+        metric.labels().forEach(label -> names.add(metric.name() + " " + label));
+      }
+    }
+    return names;
   }
 
   private static TrainingRun measured(String id, int rounds, Participation participation) {
