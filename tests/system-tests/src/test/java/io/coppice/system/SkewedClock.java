@@ -18,6 +18,9 @@ import java.security.ProtectionDomain;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
@@ -39,7 +42,9 @@ public final class SkewedClock {
       Map.of(
           "java/lang/System.currentTimeMillis()J", "currentTimeMillis",
           "java/time/Instant.now()Ljava/time/Instant;", "now",
-          "java/time/Clock.systemUTC()Ljava/time/Clock;", "clock");
+          "java/time/Clock.systemUTC()Ljava/time/Clock;", "clock",
+          "java/time/InstantSource.system()Ljava/time/InstantSource;", "source",
+          "java/time/LocalDate.now(Ljava/time/ZoneId;)Ljava/time/LocalDate;", "today");
 
   private static final String CORRECTION = "clock-is-corrected";
 
@@ -158,5 +163,15 @@ public final class SkewedClock {
   /** Replaces {@link Clock#systemUTC}. */
   public static Clock clock() {
     return Clock.offset(Clock.system(ZoneOffset.UTC), skew);
+  }
+
+  /** Replaces {@link InstantSource#system}. */
+  public static InstantSource source() {
+    return SkewedClock::now;
+  }
+
+  /** Replaces {@link LocalDate#now(ZoneId)}. */
+  public static LocalDate today(ZoneId zone) {
+    return LocalDate.ofInstant(now(), zone);
   }
 }

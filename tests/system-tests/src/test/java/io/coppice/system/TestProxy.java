@@ -25,6 +25,7 @@ import java.util.concurrent.atomic.AtomicLong;
 final class TestProxy implements AutoCloseable {
 
   private final ServerSocket server;
+  private final int named;
   private final int target;
   private final String password;
   private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
@@ -38,6 +39,12 @@ final class TestProxy implements AutoCloseable {
    * @param password user and password, such as {@code user:secret}
    */
   TestProxy(int target, String password) throws IOException {
+    this(target, target, password);
+  }
+
+  /** Connects to {@code target} if a client asks for the port {@code named}. */
+  TestProxy(int named, int target, String password) throws IOException {
+    this.named = named;
     this.server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     this.target = target;
     this.password = Base64.getEncoder().encodeToString(password.getBytes(UTF_8));
@@ -90,7 +97,7 @@ final class TestProxy implements AutoCloseable {
         say(
             answer,
             "407 Proxy Authentication Required\r\nProxy-Authenticate: Basic realm=\"way out\"");
-      } else if (!head.startsWith("CONNECT") || !head.contains(":" + target + " HTTP/1.")) {
+      } else if (!head.startsWith("CONNECT") || !head.contains(":" + named + " HTTP/1.")) {
         say(answer, "403 Forbidden");
       } else {
         say(answer, "200 Connection established");
