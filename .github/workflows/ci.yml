@@ -35,7 +35,9 @@ jobs:
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends binutils ca-certificates curl fontconfig git procps
       - uses: actions/checkout@v5
-        with: {persist-credentials: false}
+        with: {persist-credentials: false, fetch-depth: 0} # the group "upgrade" builds an old commit
+      # The container's user does not own the checkout, so git would refuse to read it.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/cache@v4
         with:
           # Java takes its home from the user's account, not from HOME.

@@ -44,7 +44,8 @@ jobs:
         with: {fetch-depth: 0}
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}
-      - run: deploy/release/try-upgrade
+      # The tests upgrade from the first promised version. This starts from the last release, if there is one.
+      - run: deploy/release/try-upgrade "$(git describe --tags --abbrev=0 --match 'v[0-9]*' HEAD^ 2> /dev/null)"
 
   # What is published cannot be taken back. So the chart must build before the images are pushed.
   chart:
