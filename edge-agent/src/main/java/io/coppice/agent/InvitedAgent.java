@@ -3,6 +3,7 @@ package io.coppice.agent;
 import io.coppice.common.Failures;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
@@ -31,7 +32,9 @@ final class InvitedAgent implements AutoCloseable {
     invitation = Invitation.read(invitationFile);
     Path own = directory.orElse(Path.of(Voucher.agentOf(invitation.partner())));
     refuseDirectoryOfJoin(own);
-    home = new PartnerHome(invitation.partner(), own, own.toAbsolutePath().resolve("key.pem"));
+    home =
+        new PartnerHome(
+            invitation.partner(), own, own.toAbsolutePath().resolve(PartnerFiles.AGENT_KEY));
     var _ = home.prepare();
     lock =
         home.lock()

@@ -3,6 +3,7 @@ package io.coppice.agent;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.schemas.Signatures;
@@ -34,7 +35,7 @@ class AgentProgramTest {
     invitation.write(directory.resolve("a.invitation"));
     PartnerHome home = new PartnerHome("a", Files.createDirectory(directory.resolve("a")));
     var _ = home.key();
-    home.write(PartnerHome.PROPERTIES, home.member(invitation, Optional.empty()).lines());
+    home.write(PartnerFiles.PROPERTIES, home.member(invitation, Optional.empty()).lines());
   }
 
   @ParameterizedTest

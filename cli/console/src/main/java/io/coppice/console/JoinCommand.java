@@ -4,6 +4,7 @@ import static io.coppice.console.data.SnapshotOptions.isTopic;
 
 import io.coppice.agent.ThreadsOption;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
 import io.coppice.consent.PartnerSets;
@@ -172,7 +173,7 @@ final class JoinCommand extends Subcommand {
       return;
     }
     home.threads().ifPresent(Cores::limit);
-    LogFile.open(home.file("coppice.log"));
+    LogFile.open(home.file(PartnerFiles.LOG));
     topic.ofPartner(home, data).ifPresent(partner::data);
     if (installsService) {
       // A service does not inherit this environment.
@@ -186,7 +187,7 @@ final class JoinCommand extends Subcommand {
       out.printf(
           "The service is running, and starts at boot. %s shows what it does.%n",
           service.install(
-              List.of("join", own.resolve(PartnerHome.INVITATION).toString(), "--dir=" + own)));
+              List.of("join", own.resolve(PartnerFiles.INVITATION).toString(), "--dir=" + own)));
     } else {
       untilStopped(partner.start(), approver);
     }
@@ -286,7 +287,7 @@ final class JoinCommand extends Subcommand {
     try (Stream<Path> files =
         directory != null ? Stream.of(directory) : Files.list(workingDirectory)) {
       List<Path> found =
-          files.map(home -> home.resolve(PartnerHome.INVITATION)).filter(Files::exists).toList();
+          files.map(home -> home.resolve(PartnerFiles.INVITATION)).filter(Files::exists).toList();
       if (found.size() != 1) {
         throw UserError.badInput("Name your invitation, as in 'coppice join clinic-a.invitation'.");
       }
@@ -311,7 +312,7 @@ final class JoinCommand extends Subcommand {
     }
     out.println(running + ".");
     threads.given().ifPresent(_ -> out.println("--threads applies from its next start."));
-    home.lines(PartnerHome.NEWS).forEach(out::println);
+    home.lines(PartnerFiles.NEWS).forEach(out::println);
     if (!partner.answerQuestions()) {
       out.println("No question is open.");
     }

@@ -1,6 +1,7 @@
 package io.coppice.console;
 
 import io.coppice.common.Shell;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.simulation.ScriptSimulation;
@@ -48,11 +49,11 @@ final class PythonCommand extends Subcommand {
     try {
       for (Pipe.Message task = pipe.open(); ; task = pipe.nextTask()) {
         if (simulates) {
-          LogFile.open(Path.of(task.text("directory").orElseThrow(), "coppice.log"));
+          LogFile.open(Path.of(task.text("directory").orElseThrow(), PartnerFiles.LOG));
           new ScriptSimulation(pipe, task, screen).play();
         } else if (task.type().equals("join")) {
           ScriptPartner partner = new ScriptPartner(pipe, task, screen);
-          LogFile.open(partner.home().file("coppice.log"));
+          LogFile.open(partner.home().file(PartnerFiles.LOG));
           partner.takePart(new TerminalApprover(pipe.keyboard(), screen));
         } else {
           new ScriptReader(pipe, task, screen).answer();

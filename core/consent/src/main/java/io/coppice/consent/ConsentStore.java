@@ -3,15 +3,9 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.MapperFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.cfg.EnumFeature;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.common.Caches;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
-import io.coppice.data.table.schema.SchemaDifference;
 import io.coppice.protocol.RefusedException;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.ContentDigest;
@@ -30,6 +24,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Stores a {@link ConsentState} in files. They are read on every access, because the data owner may
@@ -39,17 +34,6 @@ import java.util.function.Supplier;
  *     not stored
  */
 record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
-
-  static final String SETS = "sets.json";
-  private static final String RUNS = "recipes.json";
-
-  private static final ObjectMapper JSON =
-      JsonMapper.builder()
-          .addModule(new Jdk8Module())
-          .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
-          .enable(EnumFeature.WRITE_ENUMS_TO_LOWERCASE)
-          .registerSubtypes(SchemaDifference.class.getPermittedSubclasses())
-          .build();
 
   /** Caches parsed answers by their JSON, because a partner reads them twice a second. */
   private static final Map<String, Agreement> PARSED = Caches.lru(16);
@@ -75,15 +59,16 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
   }
 
   static PartnerSets sets(PartnerHome home) {
-    return readAnswers(home, SETS, PartnerSets.class, "partners")
+    return readAnswers(home, PartnerFiles.SETS, PartnerSets.class, "partners")
         .orElseGet(
             () ->
                 UserError.reading(
-                    home.file("sets.txt") + " is damaged", () -> EarlierRefusals.sets(home)));
+                    home.file(PartnerFiles.EARLIER_SETS) + " is damaged",
+                    () -> EarlierRefusals.sets(home)));
   }
 
   private static RunConsent runs(PartnerHome home) {
-    return readAnswers(home, RUNS, RunConsent.class, "runs")
+    return readAnswers(home, PartnerFiles.RUNS, RunConsent.class, "runs")
         .orElseGet(() -> EarlierRefusals.runs(home));
   }
 
@@ -96,11 +81,12 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
   static PreprocessingConsent preprocessing(PartnerHome home) {
     Map<String, Agreement> entries = new TreeMap<>();
     String[] names =
-        home.file(PreprocessingConsent.DIRECTORY)
+        home.file(PartnerFiles.READINGS)
             .toFile()
             .list((_, name) -> name.matches("[0-9a-f]+(-[\\w-]+)?\\.json"));
     for (String name : Objects.requireNonNullElse(names, new String[0])) {
-      entries.put(name.replace(".json", ""), agreement(home, name));
+      String id = name.replace(".json", "");
+      entries.put(id, agreement(home, PartnerFiles.reading(id)));
     }
     return new PreprocessingConsent(entries).withRefusalsOfOtherFormats();
   }
@@ -108,26 +94,28 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
   /**
    * Reads the answer about one preprocessing. A damaged file counts as a refusal, so that the owner
    * is asked again.
+   *
+   * @throws UserError if it needs a newer Coppice
    */
   private static Agreement agreement(PartnerHome home, String name) {
     try {
-      return parse(String.join("\n", home.lines(PreprocessingConsent.DIRECTORY + "/" + name)));
+      return parse(home.file(name), String.join("\n", home.lines(name)));
     } catch (JsonProcessingException | IllegalArgumentException e) {
       return Agreement.recover(Agreement.Answer.NO);
     }
   }
 
-  private static Agreement parse(String json) throws JsonProcessingException {
+  private static Agreement parse(Path file, String json) throws JsonProcessingException {
     Agreement agreement = PARSED.get(json);
     if (agreement == null) {
-      agreement = JSON.readValue(json, Agreement.class);
+      agreement = StoredJson.parse(file, json, Agreement.class);
       PARSED.put(json, agreement);
     }
     return agreement;
   }
 
   private Optional<Path> budgetFile() {
-    return home.map(own -> own.file(PartnerHome.BUDGET));
+    return home.map(own -> own.file(PartnerFiles.BUDGET));
   }
 
   /**
@@ -137,7 +125,24 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
    * @throws UserError if it cannot be read
    */
   PrivacyBudget budget() {
+    if (budgetFile().filter(Files::notExists).isPresent() && hasPeople()) {
+      throw lostBudget(budgetFile().get(), "is missing");
+    }
     return budgetFile().map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
+  }
+
+  private boolean hasPeople() {
+    return Stream.ofNullable(home.orElseThrow().directory().toFile().list())
+        .flatMap(Stream::of)
+        .anyMatch(name -> name.startsWith(PartnerFiles.PEOPLE_PREFIX));
+  }
+
+  private static RefusedException lostBudget(Path file, String fault) {
+    return new RefusedException(
+        AbsenceReason.BUDGET,
+        "%s %s, so nobody knows what is spent; restore it from your newest backup.",
+        file,
+        fault);
   }
 
   /**
@@ -150,8 +155,11 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
    */
   <T> T changePeople(String identifier, Function<PersonBudgets, T> change) {
     String column = Digests.hex(ContentDigest.ofValues("Identifier", identifier)).substring(0, 8);
-    Path file = Path.of(budgetFile().orElseThrow() + ".people-" + column);
+    Path file = home.orElseThrow().file(PartnerFiles.PEOPLE_PREFIX + column);
     PersonBudgets people = read(file, PersonBudgets::new);
+    if (!people.areChargedIn(budget())) {
+      throw lostBudget(budgetFile().orElseThrow(), "lacks a run that people were in");
+    }
     T result = change.apply(people);
     writeBudget(file, people.text());
     return result;
@@ -167,18 +175,22 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
 
   private <T> T read(Path file, Function<List<String>, T> parser) {
     try {
-      return parser.apply(Files.notExists(file) ? List.of() : Files.readAllLines(file));
+      if (Files.notExists(file)) {
+        return parser.apply(List.of());
+      }
+      List<String> lines = Files.readAllLines(file);
+      if (lines.stream().allMatch(String::isBlank)) { // even an unused budget has a comment
+        throw lostBudget(file, "is damaged");
+      }
+      return parser.apply(lines);
     } catch (IllegalArgumentException e) {
       throw new RefusedException(
           AbsenceReason.BUDGET,
-          "%s is damaged, so nobody knows what is spent; repair the line '%s'.",
+          "%s is damaged, or needs a newer Coppice, so nobody knows what is spent. Upgrade, or repair the line '%s', but never delete it.",
           file,
           e.getMessage());
     } catch (CharacterCodingException e) {
-      throw new RefusedException(
-          AbsenceReason.BUDGET,
-          "%s is damaged, so nobody knows what is spent; restore it from your newest backup.",
-          file);
+      throw lostBudget(file, "is damaged");
     } catch (IOException e) {
       throw diskFault(e);
     }
@@ -194,19 +206,20 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
 
   private static void writeAnswers(PartnerHome home, ConsentState before, ConsentState after) {
     if (!after.sets().equals(before.sets())) {
-      home.writeJson(SETS, after.sets());
+      home.writeJson(PartnerFiles.SETS, after.sets());
     }
     if (!after.terms().quorums().equals(before.terms().quorums())) {
-      home.writeJson(PartnerHome.QUORUMS, after.terms().quorums());
+      home.writeJson(PartnerFiles.QUORUMS, after.terms().quorums());
     }
     if (!after.runs().equals(before.runs())) {
-      home.writeJson(RUNS, after.runs());
+      home.writeJson(PartnerFiles.RUNS, after.runs());
     }
     for (var entry : after.preprocessing().entries().entrySet()) {
       if (!entry.getValue().equals(before.preprocessing().entries().get(entry.getKey()))) {
-        home.subdirectory(PreprocessingConsent.DIRECTORY);
-        String file = PreprocessingConsent.DIRECTORY + "/" + entry.getKey();
-        home.write(file + ".json", JSON.valueToTree(entry.getValue()).toPrettyString() + "\n");
+        home.subdirectory(PartnerFiles.READINGS);
+        home.write(
+            PartnerFiles.reading(entry.getKey()),
+            StoredJson.READINGS.valueToTree(entry.getValue()).toPrettyString() + "\n");
       }
     }
   }
@@ -217,7 +230,7 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
       if (budgetFile().isEmpty()) {
         return action.get();
       }
-      Path lock = Path.of(budgetFile().get() + ".lock");
+      Path lock = home.orElseThrow().file(PartnerFiles.BUDGET_LOCK);
       try (FileChannel channel =
               FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
           FileLock _ = channel.lock()) {

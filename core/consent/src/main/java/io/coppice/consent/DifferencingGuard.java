@@ -47,17 +47,6 @@ public final class DifferencingGuard {
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
 
-  private static final String ALL = "samples.txt";
-  private static final String MAPPED = "samples-mapped.txt";
-
-  /**
-   * The history files for training rows, held-out rows, and the held-out rows that runs could use.
-   */
-  private static final String TRAINING = "training.txt";
-
-  private static final String HELD_OUT = "held-out.txt";
-  private static final String VALIDATED = "validated.txt";
-
   /** The memory that a history needs for each sample. */
   private static final int BYTES_PER_SAMPLE = 300;
 
@@ -95,10 +84,12 @@ public final class DifferencingGuard {
    * @throws DataFormatException if the rows cannot be compared with those of earlier runs
    */
   public DifferencingGuard(PartnerHome home, Dataset data) {
-    this(home, data, MIN, ALL, () -> titles(data));
+    this(home, data, MIN, PartnerFiles.SAMPLES, () -> titles(data));
     if (TableSamples.of(data).filter(TableSamples::hasMappedWords).isPresent()
-        || Files.exists(home.file(MAPPED))) {
-      mapped = Optional.of(new DifferencingGuard(home, data, MIN, MAPPED, () -> columns));
+        || Files.exists(home.file(PartnerFiles.MAPPED_SAMPLES))) {
+      mapped =
+          Optional.of(
+              new DifferencingGuard(home, data, MIN, PartnerFiles.MAPPED_SAMPLES, () -> columns));
     }
   }
 
@@ -110,7 +101,7 @@ public final class DifferencingGuard {
         home,
         data,
         MIN,
-        "samples-" + hash(columns(run)) + ".txt",
+        PartnerFiles.samplesWith(hash(columns(run))),
         () ->
             Stream.concat(
                     run.columns().stream().map(Feature::name),
@@ -125,11 +116,16 @@ public final class DifferencingGuard {
     this.data = data;
 
     // Before the first mapping, both histories were the same.
-    boolean isFirstMapping = file.equals(MAPPED) && Files.notExists(home.file(file));
-    if (Files.exists(home.file(file))) {
+    boolean isFirstMapping =
+        file.equals(PartnerFiles.MAPPED_SAMPLES) && Files.notExists(home.file(file));
+    boolean exists = Files.exists(home.file(file));
+    if (exists) {
       checkMemory();
     }
-    List<String> lines = home.lines(isFirstMapping ? ALL : file);
+    List<String> lines = home.lines(isFirstMapping ? PartnerFiles.SAMPLES : file);
+    if (exists) {
+      checkFormat(lines);
+    }
     this.columns =
         lines.isEmpty()
             ? firstColumns.get()
@@ -154,6 +150,21 @@ public final class DifferencingGuard {
     }
   }
 
+  /** The history is rewritten as a whole, which would drop whatever this version cannot read. */
+  private void checkFormat(List<String> lines) {
+    if (lines.isEmpty() || !lines.getFirst().startsWith("columns")) {
+      throw new DataFormatException(
+          "%s is damaged, or needs a newer Coppice. Upgrade, or restore it from your newest backup.",
+          home.file(file));
+    }
+    for (String line : lines.subList(1, lines.size())) {
+      String[] words = line.split(" ", 3);
+      if (words.length == 3 && words[2].chars().anyMatch(bit -> bit != '0' && bit != '1')) {
+        throw StoredJson.needsNewer(home.file(file), words[2]);
+      }
+    }
+  }
+
   private void checkMemory() {
     if (data.size() > MAX_UNCHECKED) {
       long bytes = (long) BYTES_PER_SAMPLE * data.size();
@@ -166,9 +177,20 @@ public final class DifferencingGuard {
     ByteBuffer secret = ByteBuffer.wrap(home.key().getPrivate().getEncoded());
     Map<Long, Integer> copies = new HashMap<>();
     Optional<IntToLongFunction> rows =
-        List.of(ALL, MAPPED, TRAINING, HELD_OUT, VALIDATED).contains(file)
+        List.of(
+                    PartnerFiles.SAMPLES,
+                    PartnerFiles.MAPPED_SAMPLES,
+                    PartnerFiles.TRAINING_SAMPLES,
+                    PartnerFiles.HELD_OUT_SAMPLES,
+                    PartnerFiles.VALIDATED_SAMPLES)
+                .contains(file)
             ? TableSamples.of(data)
-                .map(table -> table.hashes(columns, List.of(MAPPED, VALIDATED).contains(file)))
+                .map(
+                    table ->
+                        table.hashes(
+                            columns,
+                            List.of(PartnerFiles.MAPPED_SAMPLES, PartnerFiles.VALIDATED_SAMPLES)
+                                .contains(file)))
             : Optional.empty();
     present = new int[data.labels().ids().length];
     Arrays.fill(present, -1);
@@ -199,7 +221,7 @@ public final class DifferencingGuard {
     List<DifferencingGuard> guards = new ArrayList<>();
     for (int[] rows : labelled.groupedBy(labelled::label)) {
       Dataset ofClass = labelled.subset(rows);
-      String file = "class-" + hash(ofClass.className(0)) + ".txt";
+      String file = PartnerFiles.samplesOfClass(hash(ofClass.className(0)));
       guards.add(
           new DifferencingGuard(home, ofClass, RareValueSuppression.MIN_PEOPLE, file, List::of));
     }
@@ -213,7 +235,8 @@ public final class DifferencingGuard {
    *     deleting one row could otherwise change the hashes of many
    */
   static DifferencingGuard ofTraining(PartnerHome home, Dataset data, Dataset side) {
-    return new DifferencingGuard(home, side, MIN, TRAINING, () -> titles(data));
+    return new DifferencingGuard(
+        home, side, MIN, PartnerFiles.TRAINING_SAMPLES, () -> titles(data));
   }
 
   /**
@@ -221,7 +244,8 @@ public final class DifferencingGuard {
    * add only about five to the validation set.
    */
   static DifferencingGuard ofHeldOut(PartnerHome home, Dataset data, Dataset side) {
-    return new DifferencingGuard(home, side, MIN, HELD_OUT, () -> titles(data));
+    return new DifferencingGuard(
+        home, side, MIN, PartnerFiles.HELD_OUT_SAMPLES, () -> titles(data));
   }
 
   /**
@@ -229,7 +253,8 @@ public final class DifferencingGuard {
    * classes that a run does not know.
    */
   static DifferencingGuard ofValidated(PartnerHome home, Dataset data, Dataset side) {
-    return new DifferencingGuard(home, side, MIN, VALIDATED, () -> titles(data));
+    return new DifferencingGuard(
+        home, side, MIN, PartnerFiles.VALIDATED_SAMPLES, () -> titles(data));
   }
 
   /**

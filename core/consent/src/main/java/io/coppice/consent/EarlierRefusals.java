@@ -25,7 +25,7 @@ final class EarlierRefusals {
    * a form of consent.
    */
   static Optional<Need> noise(PartnerHome home) {
-    return home.lines("noise").stream()
+    return home.lines(PartnerFiles.EARLIER_NOISE).stream()
         .map(String::strip)
         .filter(answer -> !answer.equals("no"))
         .map(answer -> answer.equals("yes") ? Need.REQUIRED : Need.UNANSWERED)
@@ -38,7 +38,7 @@ final class EarlierRefusals {
    */
   static PartnerSets sets(PartnerHome home) {
     PartnerSets sets = new PartnerSets(List.of());
-    for (String line : home.lines("sets.txt")) {
+    for (String line : home.lines(PartnerFiles.EARLIER_SETS)) {
       String[] words = line.split(" ");
       Word word = Word.valueOf(words[0].toUpperCase(Locale.ROOT));
       Set<Partner> partners =
@@ -62,12 +62,12 @@ final class EarlierRefusals {
    */
   static RunConsent runs(PartnerHome home) {
     String decided = "(YES|NO|USUAL)\t\\S+\t(FRESH|CONTINUED)\t.*";
-    if (home.lines("recipes.txt").stream().noneMatch(line -> line.matches(decided))) {
+    if (home.lines(PartnerFiles.EARLIER_RUNS).stream().noneMatch(line -> line.matches(decided))) {
       return RunConsent.EMPTY;
     }
     return new RunConsent(
         Map.of(
-            "recipes.txt",
+            PartnerFiles.EARLIER_RUNS,
             new RunConsent.Entry(
                 RunConsent.Answer.USUAL,
                 "",

@@ -583,7 +583,7 @@ public final class LocalDataSource implements PartnerData {
           .warning(
               "held-out-rows-lost",
               "Your table has lost one of the columns in %s, so its held-out rows cannot be recognised, and nothing is validated. Delete that file before you begin a new series.",
-              home.file(SplitStore.FILE));
+              home.file(PartnerFiles.SPLIT));
     }
     BitSet heldOut = rule.heldOut(data);
     return new AgentData.Split(

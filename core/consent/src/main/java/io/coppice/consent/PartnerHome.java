@@ -3,17 +3,7 @@ package io.coppice.consent;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import com.fasterxml.jackson.databind.module.SimpleModule;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.coppice.audit.VerifiedModels;
 import io.coppice.common.LockFile;
 import io.coppice.common.WholeFile;
@@ -39,12 +29,10 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyPair;
-import java.time.LocalDate;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -54,96 +42,13 @@ import java.util.stream.Stream;
  */
 public record PartnerHome(String partner, Path directory, Path keyFile) {
 
-  public static final String PROPERTIES = "relay.properties";
-  private static final String KEY = "partner.pem";
   private static final String PROXY = "relay.proxy=";
-  private static final String DATA = "data-path";
-
-  public static final String INVITATION = "invitation";
-  public static final String BUDGET = "budget.txt";
-
-  /** The file with the latest messages, for owners whose partner runs in the background. */
-  public static final String NEWS = "news.txt";
-
-  /**
-   * The file with the rows pulled from a Kafka topic. Rows from a changed source go to {@link
-   * #TRIAL_SNAPSHOT} first.
-   */
-  public static final String SNAPSHOT = "snapshot/rows.jsonl";
-
-  public static final String TRIAL_SNAPSHOT = "snapshot/trial.jsonl";
-
-  /** The file with the owner's general consent to take part in training. */
-  public static final String CONSENT = "consent.json";
-
-  /**
-   * A marker file that exists while consent is withdrawn. It is empty, so that it can be created on
-   * a full disk.
-   */
-  private static final String WITHDRAWN = "withdrawn";
-
-  /** The file with the answer on whether the operator may supply networks and initial weights. */
-  public static final String ANY_NETWORK = "any-network.json";
-
-  /** The file with the answer on whether the operator may choose any training settings. */
-  public static final String ANY_RECIPE = "any-recipe.json";
-
-  /** The file with the owner's consent to training with its own loop. */
-  public static final String OWN_LOOP = "own-loop.json";
-
-  /** The file with the names of the network's buffers that the owner has agreed to send. */
-  public static final String BUFFERS = "buffers.txt";
-
-  /** The file with the {@link NoPeopleClaim} of the data, as they were last read. */
-  private static final String CLAIM = "no-people-claim.json";
-
-  /** The file with the claim that the owner has confirmed. */
-  private static final String CONFIRMED = "no-people-confirmed.json";
-
-  /** The file with the kind of the data, as they were last read. */
-  private static final String DATA_KIND = "data-kind.json";
-
-  /** The file with the kind of data for which the owner has given its general consent. */
-  private static final String AGREED_KIND = "agreed-kind.json";
-
-  /** The file with the answer on whether runs need differential privacy. */
-  private static final String NOISE = "noise.json";
-
-  /**
-   * The file with the privacy budget's limit. Its format must never change, so that the limit
-   * survives every upgrade.
-   */
-  private static final String MAX_EPSILON = "max-epsilon";
-
-  /** The file that says whether the owner runs a keeper in new runs. Without it, the owner does. */
-  public static final String KEEPER = "runs-keeper.json";
-
-  /** The file with the {@link QuorumConsent}. */
-  static final String QUORUMS = "quorums.json";
-
-  /** The file with the lowest quorum that the owner's option accepts. */
-  private static final String LEAST_QUORUM = "least-quorum";
-
-  /** The file with the path of the {@link PartnerList} that answers for the owner. */
-  private static final String LIST_PATH = "partners-path";
-
-  /** The file that marks that the owner has answered about {@code people: none}. */
-  private static final String PEOPLE_ANSWERED = "no-people-answered";
-
-  private static final String THREADS = "threads";
 
   private static final String HEAD =
       """
       # How this partner reaches the log. All commands that read it take this file:
       #   coppice run list --command-config %s
       """;
-
-  static final ObjectMapper JSON =
-      new ObjectMapper()
-          .registerModule(new Jdk8Module())
-          .registerModule(asText(LocalDate.class, LocalDate::toString, LocalDate::parse))
-          .registerModule(asText(Partner.class, PartnerSets::line, PartnerSets::partner))
-          .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES);
 
   private record Answer(boolean yes) {}
 
@@ -155,36 +60,13 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Creates a home whose private key is {@code partner.pem} in the same directory. */
   public PartnerHome(String partner, Path directory) {
-    this(partner, directory, directory.toAbsolutePath().resolve(KEY));
+    this(partner, directory, directory.toAbsolutePath().resolve(PartnerFiles.KEY));
   }
 
   /** Whether {@code coppice join} has connected to a relay from this directory. */
   public static boolean isOfJoin(Path directory) {
-    return Files.exists(directory.resolve(KEY)) && Files.exists(directory.resolve(PROPERTIES));
-  }
-
-  /** Returns a Jackson module that serialises a type as a single string. */
-  private static <T> SimpleModule asText(
-      Class<T> type, Function<T, String> write, Function<String, T> read) {
-    return new SimpleModule(type.getName())
-        .addSerializer(
-            type,
-            new JsonSerializer<T>() {
-              @Override
-              public void serialize(T value, JsonGenerator json, SerializerProvider provider)
-                  throws IOException {
-                json.writeString(write.apply(value));
-              }
-            })
-        .addDeserializer(
-            type,
-            new JsonDeserializer<T>() {
-              @Override
-              public T deserialize(JsonParser json, DeserializationContext context)
-                  throws IOException {
-                return read.apply(json.getText());
-              }
-            });
+    return Files.exists(directory.resolve(PartnerFiles.KEY))
+        && Files.exists(directory.resolve(PartnerFiles.PROPERTIES));
   }
 
   /**
@@ -220,7 +102,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     }
     try {
       WholeFile.flush(
-          Files.writeString(directory.resolve(".gitignore"), "*\n", StandardOpenOption.CREATE_NEW));
+          Files.writeString(
+              directory.resolve(PartnerFiles.GIT_IGNORE), "*\n", StandardOpenOption.CREATE_NEW));
     } catch (IOException _) {
       // It exists already, or the disk is full, which must not prevent a start.
     }
@@ -233,7 +116,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public Optional<LockFile> lock() {
     try {
-      return LockFile.take(directory.resolve("lock"));
+      return LockFile.take(directory.resolve(PartnerFiles.LOCK));
     } catch (IOException e) {
       throw cannotWrite(e);
     }
@@ -275,7 +158,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public Membership member(Invitation invitation, Optional<String> proxy) {
     Optional<String> last =
-        lines(PROPERTIES).stream()
+        lines(PartnerFiles.PROPERTIES).stream()
             .filter(line -> line.startsWith(PROXY))
             .map(line -> line.substring(PROXY.length()))
             .findAny();
@@ -293,46 +176,49 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public EventLog connect(Invitation invitation, Membership member) {
     invitation.redeem(member, Voucher.agentOf(partner, key()));
-    write(PROPERTIES, HEAD.formatted(file(PROPERTIES)) + member.lines());
-    write(INVITATION, invitation.text()); // a copy, in case the owner deletes the download
+    write(PartnerFiles.PROPERTIES, HEAD.formatted(file(PartnerFiles.PROPERTIES)) + member.lines());
+    write(
+        PartnerFiles.INVITATION,
+        invitation.text()); // a copy, in case the owner deletes the download
     return EventLog.of(member.cluster());
   }
 
   /** Returns the data path that the partner last used. */
   public Optional<Path> data() {
-    return lines(DATA).stream().findFirst().map(Path::of);
+    return lines(PartnerFiles.DATA).stream().findFirst().map(Path::of);
   }
 
   public void remember(Path data) {
-    write(DATA, data.toAbsolutePath().normalize() + "\n");
+    write(PartnerFiles.DATA, data.toAbsolutePath().normalize() + "\n");
   }
 
   /** The most threads that the owner has allowed for training; empty if there is no limit. */
   public Optional<Integer> threads() {
-    return UserError.reading(() -> readJson(THREADS, Integer.class, "training uses all cores"))
+    return UserError.reading(
+            () -> readJson(PartnerFiles.THREADS, Integer.class, "training uses all cores"))
         .filter(threads -> threads > 0);
   }
 
   public void rememberThreads(int threads) {
     subdirectory(""); // creates the partner's directory if this is the first start
-    writeJson(THREADS, threads);
+    writeJson(PartnerFiles.THREADS, threads);
   }
 
   /** Forgets the data's path, because the owner's own code reads the data from now on. */
   public void forgetData() {
-    write(DATA, "");
+    write(PartnerFiles.DATA, "");
   }
 
   /**
-   * Returns the owner's answer from a file such as {@link #CONSENT}; empty if the owner was never
-   * asked.
+   * Returns the owner's answer from a file such as {@link PartnerFiles#CONSENT}; empty if the owner
+   * was never asked.
    */
   public Optional<Boolean> answer(String question) {
     return read(question, Answer.class).map(Answer::yes);
   }
 
   public boolean hasConsented() {
-    return answer(CONSENT).orElse(false);
+    return answer(PartnerFiles.CONSENT).orElse(false);
   }
 
   /**
@@ -348,7 +234,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
           directory);
     }
     try {
-      WholeFile.flush(Files.write(file(WITHDRAWN), new byte[0]));
+      WholeFile.flush(Files.write(file(PartnerFiles.WITHDRAWN), new byte[0]));
     } catch (IOException e) {
       throw cannotWrite(e);
     }
@@ -357,7 +243,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Deletes all rows that were pulled from a topic. The owner's files beside them stay. */
   public void deletePulledRows() {
-    for (String name : List.of(SNAPSHOT, TRIAL_SNAPSHOT)) {
+    for (String name : List.of(PartnerFiles.SNAPSHOT, PartnerFiles.TRIAL_SNAPSHOT)) {
       delete(name);
       delete(name + ".part");
     }
@@ -365,11 +251,11 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Whether the owner has taken back its consent. */
   public boolean hasWithdrawn() {
-    return Files.exists(file(WITHDRAWN)) || !answer(CONSENT).orElse(true);
+    return Files.exists(file(PartnerFiles.WITHDRAWN)) || !answer(PartnerFiles.CONSENT).orElse(true);
   }
 
   void endWithdrawal() {
-    delete(WITHDRAWN);
+    delete(PartnerFiles.WITHDRAWN);
   }
 
   private void delete(String name) {
@@ -382,36 +268,39 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Whether runs may start from unverified weights that the operator supplies. */
   public boolean trustsOperatorWeights() {
-    return answer(ANY_NETWORK).orElse(false);
+    return answer(PartnerFiles.ANY_NETWORK).orElse(false);
   }
 
   /** Whether the owner is willing to run a keeper in new runs. */
   public boolean runsKeeper() {
-    return answer(KEEPER).orElse(true);
+    return answer(PartnerFiles.KEEPER).orElse(true);
   }
 
   /** The lowest quorum that the owner accepts in advance, or else {@link QuorumConsent#ALL}. */
   public int leastQuorum() {
-    return read(LEAST_QUORUM, Integer.class).orElse(QuorumConsent.ALL);
+    return read(PartnerFiles.LEAST_QUORUM, Integer.class).orElse(QuorumConsent.ALL);
   }
 
   void rememberLeastQuorum(int least) {
-    writeJson(LEAST_QUORUM, least);
+    writeJson(PartnerFiles.LEAST_QUORUM, least);
   }
 
   /** The file with the {@link PartnerList} that answers for the owner. It need not exist yet. */
   public Optional<Path> partnerList() {
-    return lines(LIST_PATH).stream().findFirst().map(Path::of);
+    return lines(PartnerFiles.LIST_PATH).stream().findFirst().map(Path::of);
   }
 
   public void rememberPartnerList(Optional<Path> file) {
-    write(LIST_PATH, file.map(path -> path.toAbsolutePath().normalize() + "\n").orElse(""));
+    write(
+        PartnerFiles.LIST_PATH,
+        file.map(path -> path.toAbsolutePath().normalize() + "\n").orElse(""));
   }
 
   Terms terms(boolean allowsOpenRuns) {
     Terms.Weights weights = trustsOperatorWeights() ? Terms.Weights.ANY : Terms.Weights.VERIFIED;
-    boolean trustsRecipes = answer(ANY_RECIPE).orElse(false);
-    QuorumConsent quorums = read(QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
+    boolean trustsRecipes = answer(PartnerFiles.ANY_RECIPE).orElse(false);
+    QuorumConsent quorums =
+        read(PartnerFiles.QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
     return new Terms(
         Optional.of(new Terms.Owner(partner, runsKeeper(), quorums, partnerList().isPresent())),
         allowsOpenRuns ? Terms.Runs.ALL : Terms.Runs.PRIVATE,
@@ -425,8 +314,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * asking the owner.
    */
   public void rememberTrust(boolean trustsOperator) {
-    remember(ANY_NETWORK, trustsOperator);
-    remember(ANY_RECIPE, trustsOperator);
+    remember(PartnerFiles.ANY_NETWORK, trustsOperator);
+    remember(PartnerFiles.ANY_RECIPE, trustsOperator);
   }
 
   /**
@@ -445,15 +334,18 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   private Optional<Need> storedNoise() {
-    return read(NOISE, Noise.class).map(Noise::need).or(() -> EarlierRefusals.noise(this));
+    return read(PartnerFiles.NOISE, Noise.class)
+        .map(Noise::need)
+        .or(() -> EarlierRefusals.noise(this));
   }
 
   private <T> Optional<T> read(String question, Class<T> type) {
-    return UserError.reading(() -> readJson(question, type, "you are asked again"));
+    String ifDeleted = "this answer is forgotten, even a refusal, and you may not be asked again";
+    return UserError.reading(() -> readJson(question, type, ifDeleted));
   }
 
   public void rememberNoise(boolean isRequired) {
-    writeJson(NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
+    writeJson(PartnerFiles.NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
   }
 
   private boolean waivesNoise() {
@@ -466,17 +358,18 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * @param waivesNoise whether the question has said that a yes makes differential privacy optional
    */
   public void confirmNoPeople(NoPeopleClaim claim, boolean waivesNoise) {
-    writeJson(CONFIRMED, new Confirmation(claim, waivesNoise));
+    writeJson(PartnerFiles.CONFIRMED, new Confirmation(claim, waivesNoise));
     notePeopleAnswered();
   }
 
   /** Records that the owner has said yes or no to {@code people: none}, for whichever columns. */
   public void notePeopleAnswered() {
-    write(PEOPLE_ANSWERED, "");
+    write(PartnerFiles.PEOPLE_ANSWERED, "");
   }
 
   public boolean hasAnsweredAboutPeople() {
-    return Files.exists(file(PEOPLE_ANSWERED)) || Files.exists(file(CONFIRMED));
+    return Files.exists(file(PartnerFiles.PEOPLE_ANSWERED))
+        || Files.exists(file(PartnerFiles.CONFIRMED));
   }
 
   /** Whether data.yaml says {@code people: none}, and the owner has confirmed it for these data. */
@@ -486,7 +379,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** The claim of the data as they were last read, whether or not it is confirmed. */
   public Optional<NoPeopleClaim> claim() {
-    return read(CLAIM, NoPeopleClaim.class);
+    return read(PartnerFiles.CLAIM, NoPeopleClaim.class);
   }
 
   public boolean hasConfirmed(NoPeopleClaim claim) {
@@ -494,7 +387,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   private Optional<Confirmation> confirmation(NoPeopleClaim claim) {
-    return read(CONFIRMED, Confirmation.class).filter(yes -> claim.equals(yes.claim()));
+    return read(PartnerFiles.CONFIRMED, Confirmation.class)
+        .filter(yes -> claim.equals(yes.claim()));
   }
 
   private record Confirmation(NoPeopleClaim claim, boolean waivesNoise) {}
@@ -509,19 +403,19 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       openNoiseQuestion();
     }
     if (!dataKind().equals(Optional.of(data.kind()))) {
-      writeJson(DATA_KIND, new Kind(Optional.of(data.kind())));
+      writeJson(PartnerFiles.DATA_KIND, new Kind(Optional.of(data.kind())));
     }
   }
 
   /** Like {@link #noteData}, for a partner that reads no data itself. */
   public void noteNoData() {
     noteClaim(Optional.empty());
-    delete(DATA_KIND);
+    delete(PartnerFiles.DATA_KIND);
   }
 
   /** The kind of the data as they were last read; empty if the owner's own code reads them. */
   public Optional<DataKind> dataKind() {
-    return read(DATA_KIND, Kind.class).flatMap(Kind::kind);
+    return read(PartnerFiles.DATA_KIND, Kind.class).flatMap(Kind::kind);
   }
 
   /**
@@ -531,14 +425,14 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   public boolean covers(DataKind kind) {
     return !kind.hasColumnNames()
-        || read(AGREED_KIND, Kind.class)
+        || read(PartnerFiles.AGREED_KIND, Kind.class)
             .map(agreed -> agreed.kind.filter(k -> k == kind || k == DataKind.TABLE).isPresent())
             .orElse(true);
   }
 
   /** Stores the kind of data that the owner's consent is about; empty for its own code's data. */
   public void cover(Optional<DataKind> kind) {
-    writeJson(AGREED_KIND, new Kind(kind));
+    writeJson(PartnerFiles.AGREED_KIND, new Kind(kind));
   }
 
   private record Kind(Optional<DataKind> kind) {}
@@ -549,17 +443,19 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
-      writeJson(NOISE, new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
+      writeJson(
+          PartnerFiles.NOISE,
+          new Noise(noise() == Need.REQUIRED ? Need.REQUIRED : Need.UNANSWERED));
     }
   }
 
   /** Stores the data's claim. Removing {@code people: none} also takes back the owner's yes. */
   private void noteClaim(Optional<NoPeopleClaim> claim) {
     if (claim.isEmpty()) {
-      delete(CLAIM);
-      delete(CONFIRMED);
+      delete(PartnerFiles.CLAIM);
+      delete(PartnerFiles.CONFIRMED);
     } else if (!claim.equals(claim())) {
-      writeJson(CLAIM, claim.get());
+      writeJson(PartnerFiles.CLAIM, claim.get());
     }
   }
 
@@ -584,12 +480,19 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   private Optional<PrivacyBudget.Limit> storedLimit() {
-    return lines(MAX_EPSILON).stream()
+    boolean exists = Files.exists(file(PartnerFiles.MAX_EPSILON));
+    List<String> lines = lines(PartnerFiles.MAX_EPSILON);
+    if (exists && lines.isEmpty()) {
+      throw UserError.badInput(
+          "%s is empty; write your limit for epsilon into it.", file(PartnerFiles.MAX_EPSILON));
+    }
+    return lines.stream()
         .findFirst()
         .map(
             line ->
                 UserError.reading(
-                    file(MAX_EPSILON).toString(), () -> PrivacyBudget.Limit.parse(line)));
+                    file(PartnerFiles.MAX_EPSILON).toString(),
+                    () -> PrivacyBudget.Limit.parse(line)));
   }
 
   /**
@@ -606,7 +509,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
       // store it separately, because the old limit's "always" is overwritten below
       rememberNoise(true);
     }
-    write(MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");
+    write(PartnerFiles.MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");
   }
 
   /**
@@ -614,12 +517,12 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * the secret keys of unfinished runs.
    */
   public Path keeperDirectory() {
-    return subdirectory("keeper");
+    return subdirectory(PartnerFiles.KEEPER_MEMORY);
   }
 
   /** The cache of the models that this partner has verified. */
   public VerifiedModels verifiedModels() {
-    return new VerifiedModels(file("verified-cache"));
+    return new VerifiedModels(file(PartnerFiles.VERIFIED_CACHE));
   }
 
   public Path subdirectory(String name) {
@@ -652,19 +555,39 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    *
    * @param ifDeleted the consequence of deleting the file, which the error message explains
    * @throws DataFormatException if it is damaged
+   * @throws UserError if it cannot be read, or needs a newer Coppice
    */
   public <T> Optional<T> readJson(String name, Class<T> type, String ifDeleted) {
-    String json = String.join("\n", lines(name));
     try {
-      return json.isEmpty() ? Optional.empty() : Optional.ofNullable(JSON.readValue(json, type));
+      return Files.notExists(file(name)) ? Optional.empty() : Optional.of(parse(name, type));
     } catch (JsonProcessingException e) {
+      if (Files.notExists(file(name))) {
+        return Optional.empty(); // another thread has just deleted it
+      }
       throw new DataFormatException(
-          e, "%s is damaged. Restore it, or delete it; then %s.", file(name), ifDeleted);
+          e,
+          "%s is damaged. Restore it from a backup. If you delete it instead, %s.",
+          file(name),
+          ifDeleted);
     }
   }
 
+  private <T> T parse(String name, Class<T> type) throws JsonProcessingException {
+    return StoredJson.parse(file(name), String.join("\n", lines(name)), type);
+  }
+
+  /**
+   * Stores a record as JSON.
+   *
+   * @throws UserError if that fails, or would overwrite a file that needs a newer Coppice
+   */
   public void writeJson(String name, Object record) {
-    write(name, JSON.valueToTree(record).toPrettyString() + "\n");
+    try {
+      var _ = parse(name, record.getClass());
+    } catch (JsonProcessingException _) {
+      // A missing or damaged file has nothing to keep.
+    }
+    write(name, StoredJson.JSON.valueToTree(record).toPrettyString() + "\n");
   }
 
   public void write(String name, String comment, Stream<?> lines) {

@@ -67,12 +67,11 @@ public record PartnerList(List<Partner> members, List<String> keepers, List<Part
    * Reads a file. It is JSON, so that a half-copied file cannot pass for a list of fewer members.
    *
    * @return empty if the file does not exist
-   * @throws UserError if it cannot be read, or is no such list
+   * @throws UserError if it cannot be read, is no such list, or needs a newer Coppice
    */
   public static Optional<PartnerList> read(Path file) {
     try {
-      return Optional.ofNullable(
-          PartnerHome.JSON.readValue(Files.readAllBytes(file), PartnerList.class));
+      return Optional.of(StoredJson.parse(file, text(file), PartnerList.class));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (JsonProcessingException e) {
@@ -85,9 +84,14 @@ public record PartnerList(List<Partner> members, List<String> keepers, List<Part
     }
   }
 
+  /** Editors on Windows may add a byte order mark, or save UTF-16. Jackson detects both. */
+  private static String text(Path file) throws IOException {
+    return StoredJson.JSON.readTree(Files.readAllBytes(file)).toString();
+  }
+
   public void write(Path file) throws IOException {
     String text =
-        PartnerHome.JSON
+        StoredJson.JSON
             .writer(new DefaultPrettyPrinter().withArrayIndenter(new DefaultIndenter()))
             .writeValueAsString(this);
     WholeFile.write(file, part -> Files.writeString(part, text + "\n"));

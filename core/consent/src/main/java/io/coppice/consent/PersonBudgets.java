@@ -101,6 +101,14 @@ final class PersonBudgets {
     return !people.isEmpty() && present.stream().map(this::hash).noneMatch(people::containsKey);
   }
 
+  /** Whether the overall budget has each of these runs. One that it lacks would cost nothing. */
+  boolean areChargedIn(PrivacyBudget budget) {
+    return budget.lines().keySet().stream()
+        .map(PrivacyBudget.Key::definition)
+        .collect(Collectors.toSet())
+        .containsAll(runs);
+  }
+
   private String hash(long person) {
     return HexFormat.of().toHexDigits(ContentDigest.ofValues("Person", key, person).getLong());
   }

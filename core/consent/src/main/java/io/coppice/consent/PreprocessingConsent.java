@@ -31,8 +31,6 @@ import java.util.stream.Stream;
  */
 public record PreprocessingConsent(Map<String, Agreement> entries) {
 
-  static final String DIRECTORY = "readings";
-
   /**
    * Returns a copy in which a run's preprocessing is either accepted automatically or awaits the
    * owner's answer. The first preprocessing that matches the owner's schema is accepted
@@ -209,7 +207,7 @@ public record PreprocessingConsent(Map<String, Agreement> entries) {
 
   /** The file with a run's preprocessing, relative to the partner's directory. */
   public static String file(TrainingPlan run) {
-    return DIRECTORY + "/" + id(run) + ".json";
+    return PartnerFiles.reading(id(run));
   }
 
   /**

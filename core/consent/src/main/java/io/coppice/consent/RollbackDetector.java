@@ -52,7 +52,6 @@ public final class RollbackDetector implements AutoCloseable {
    */
   private static final Duration BROKERS_CHECKED = Duration.ofSeconds(5);
 
-  private static final String FILE = "runs.txt";
   private static final String LOST = " lost";
   private static final Duration LOOK = Duration.ofSeconds(2);
   private static final List<Topic> FOLLOWED =
@@ -145,8 +144,19 @@ public final class RollbackDetector implements AutoCloseable {
     };
   }
 
+  private static List<String> stored(PartnerHome home) {
+    List<String> lines = home.lines(PartnerFiles.SEALS);
+    for (String line : lines) {
+      String[] words = line.strip().split(" ", 3);
+      if (words.length == 3 && !words[2].equals(LOST.strip())) {
+        throw StoredJson.needsNewer(home.file(PartnerFiles.SEALS), words[2]);
+      }
+    }
+    return lines;
+  }
+
   static Set<String> lostRuns(PartnerHome home) {
-    return home.lines(FILE).stream()
+    return stored(home).stream()
         .filter(line -> line.endsWith(LOST))
         .map(line -> line.split(" ")[0])
         .collect(Collectors.toSet());
@@ -235,7 +245,7 @@ public final class RollbackDetector implements AutoCloseable {
   private void begin() {
     isCompared = false;
     growing.clear();
-    for (String line : home.lines(FILE)) {
+    for (String line : stored(home)) {
       String[] words = line.split(" ");
       seals.put(words[0], words.length > 1 ? words[1] : "damaged");
     }
@@ -298,8 +308,9 @@ public final class RollbackDetector implements AutoCloseable {
   private void save() {
     List<String> lines = new ArrayList<>();
     seals.forEach((run, seal) -> lines.add(run + " " + seal + (lost.contains(run) ? LOST : "")));
-    if (!lines.equals(home.lines(FILE))) {
-      home.write(FILE, "The newest seal that you have seen of each run.", lines.stream());
+    if (!lines.equals(home.lines(PartnerFiles.SEALS))) {
+      home.write(
+          PartnerFiles.SEALS, "The newest seal that you have seen of each run.", lines.stream());
     }
   }
 

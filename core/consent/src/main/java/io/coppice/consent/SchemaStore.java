@@ -59,7 +59,7 @@ record SchemaStore(PartnerHome home) {
   private List<Diagnostic> store(AgreedSchema schema) {
     try {
       home.subdirectory("");
-      home.writeJson(AgreedSchema.FILE, schema);
+      home.writeJson(PartnerFiles.SCHEMA, schema);
       return List.of();
     } catch (UserError e) {
       return List.of(
@@ -68,6 +68,9 @@ record SchemaStore(PartnerHome home) {
   }
 
   private Optional<AgreedSchema> stored() {
-    return home.readJson(AgreedSchema.FILE, AgreedSchema.class, "the schema is guessed again");
+    return home.readJson(
+        PartnerFiles.SCHEMA,
+        AgreedSchema.class,
+        "the schema is guessed again, and columns that you added later count as agreed");
   }
 }

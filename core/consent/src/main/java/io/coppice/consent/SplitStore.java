@@ -11,8 +11,6 @@ import java.util.Optional;
 /** Keeps a partner's {@link ValidationSplit}, so that all runs hold out the same rows. */
 final class SplitStore {
 
-  static final String FILE = "held-out.json";
-
   private SplitStore() {}
 
   /**
@@ -25,7 +23,7 @@ final class SplitStore {
   static ValidationSplit ruleFor(TrainingPlan run, PartnerHome home, Dataset table) {
     Optional<ValidationSplit> stored =
         home.readJson(
-            FILE,
+            PartnerFiles.SPLIT,
             ValidationSplit.class,
             "validation may use rows that earlier runs have trained on");
     ValidationSplit rule = stored.orElseGet(() -> ValidationSplit.of(secret(home), table));
@@ -35,7 +33,7 @@ final class SplitStore {
       rule = rule.fittedTo(table, stored.isEmpty());
     }
     if (!stored.equals(Optional.of(rule))) {
-      home.writeJson(FILE, rule);
+      home.writeJson(PartnerFiles.SPLIT, rule);
     }
     return run.hasDifferentialPrivacy() ? rule.withDefaultShare() : rule;
   }

@@ -17,8 +17,6 @@ import java.util.stream.Stream;
  */
 public final class VerifiedLinks {
 
-  private static final String DIRECTORY = "links";
-
   enum Verdict {
     HOLDS,
     WRONG,
@@ -53,7 +51,7 @@ public final class VerifiedLinks {
    * That check used the mode {@link Lineage.Updates#UNSIGNED}.
    */
   public static boolean isStored(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
-    return home.lines(DIRECTORY + "/" + run.digest()).contains(earlier.digest());
+    return home.lines(PartnerFiles.LINKS + "/" + run.digest()).contains(earlier.digest());
   }
 
   boolean holds(EventLog log, TrainingPlan run, TrainingPlan earlier) throws InterruptedException {
@@ -92,9 +90,9 @@ public final class VerifiedLinks {
   }
 
   private static void store(PartnerHome home, TrainingPlan run, TrainingPlan earlier) {
-    home.subdirectory(DIRECTORY);
+    home.subdirectory(PartnerFiles.LINKS);
     home.write(
-        DIRECTORY + "/" + run.digest(),
+        PartnerFiles.LINKS + "/" + run.digest(),
         "The run whose model this run was verified to start from.",
         Stream.of(earlier.digest()));
   }

@@ -101,7 +101,7 @@ class AgreedSchemaTest {
     file = directory.resolve(name);
     LocalDataSource data = restartWith(lines);
     spec = data.newest().spec();
-    clinic.home.remember(PartnerHome.CONSENT, true);
+    clinic.home.remember(PartnerFiles.CONSENT, true);
     return data;
   }
 
@@ -359,7 +359,7 @@ class AgreedSchemaTest {
     clinic.home.rememberLimit("none");
     file = directory.resolve("a.csv");
     LocalDataSource data = restartWith(lines);
-    clinic.home.remember(PartnerHome.CONSENT, true);
+    clinic.home.remember(PartnerFiles.CONSENT, true);
     List<Feature> columns = List.of(Feature.Number.ofRange("cost", 0, 2000));
     List<String> classes = List.of("ill", "well");
     assertThat(decide(data, DataSpec.ofTable(Optional.of("outcome"), classes, columns)))

@@ -276,7 +276,7 @@ class ConsentSimulationTest {
     }
 
     private static <T> T reread(T answers, Class<T> type) {
-      return PartnerHome.JSON.convertValue(PartnerHome.JSON.valueToTree(answers), type);
+      return StoredJson.JSON.convertValue(StoredJson.JSON.valueToTree(answers), type);
     }
 
     /** The operator reuses names, and sometimes takes the partners of a backup. */

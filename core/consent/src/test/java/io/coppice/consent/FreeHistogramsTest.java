@@ -58,7 +58,7 @@ class FreeHistogramsTest {
 
   @Test
   void theFirstAreFreeAndEachRepeatNeedsAYes() {
-    clinic.home.remember(PartnerHome.ANY_RECIPE, true);
+    clinic.home.remember(PartnerFiles.ANY_RECIPE, true);
     assertThat(give(clinic.histograms("first")).hasDifferentialPrivacy()).isTrue();
 
     TrainingPlan second = clinic.histograms("second");

@@ -24,7 +24,7 @@ class FullDiskTest {
   @BeforeEach
   void agree(@TempDir Path directory) throws IOException {
     clinic = new Clinic(directory, "");
-    clinic.home.remember(PartnerHome.CONSENT, true);
+    clinic.home.remember(PartnerFiles.CONSENT, true);
     data = new LocalDataSource(clinic.home, clinic.table, note -> said.add(note.toString()));
     schema = clinic.home.file(AgreedSchema.FILE);
   }

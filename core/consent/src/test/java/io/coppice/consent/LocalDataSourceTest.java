@@ -64,7 +64,7 @@ class LocalDataSourceTest {
 
   private LocalDataSource start() {
     LocalDataSource data = new LocalDataSource(home, file, said::add);
-    home.remember(PartnerHome.CONSENT, true);
+    home.remember(PartnerFiles.CONSENT, true);
     return data;
   }
 

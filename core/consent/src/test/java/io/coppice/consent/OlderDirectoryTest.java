@@ -48,7 +48,7 @@ class OlderDirectoryTest {
     assertThat(concerns(clinic, clinic.run("noisy", "privacy.epsilon=7")))
         .containsExactly(Concern.BUDGET);
 
-    Files.delete(home.file(PartnerHome.BUDGET));
+    Files.delete(home.file(PartnerFiles.BUDGET));
     assertThat(concerns(clinic, clinic.run("unspent", "privacy.epsilon=7"))).isEmpty();
   }
 

@@ -238,7 +238,7 @@ class OtherPartnersTest {
 
   @Test
   void anOwnerWhoDeclinesItsKeeperStillKeepsTheRunsThatItHasJoined() {
-    home.remember(PartnerHome.KEEPER, false);
+    home.remember(PartnerFiles.KEEPER, false);
 
     assertThat(outcome(owner.decide(run("a b c d", false), new RunFacts.Keep())))
         .isEqualTo("NO_KEEPER");

@@ -101,7 +101,7 @@ class PreprocessingConsentTest {
     Files.createDirectories(home(name).directory());
     home(name).rememberLimit("8");
     home(name).rememberNoise(false);
-    home(name).remember(PartnerHome.ANY_RECIPE, true); // RunConsentTest covers those questions
+    home(name).remember(PartnerFiles.ANY_RECIPE, true); // RunConsentTest covers those questions
     Path file =
         Files.write(
             directory.resolve(name + ".csv"),
@@ -477,7 +477,7 @@ class PreprocessingConsentTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"first, no", "answer, x", "columns, x"})
+  @CsvSource({"first, no", "answer, x", "input, x"})
   void aWithdrawnOrDamagedAnswerIsANo(String word, String edited) throws IOException {
     Site site = partner("a", rows(100, 30));
     assertThat(answer(site, run(USUAL))).isEqualTo("joins");
@@ -503,7 +503,7 @@ class PreprocessingConsentTest {
     switch (way) {
       case "command" -> home("a").withdraw();
       case "one file" -> Files.writeString(file, Files.readString(file).replace("first", "no"));
-      default -> home("a").remember(PartnerHome.CONSENT, false);
+      default -> home("a").remember(PartnerFiles.CONSENT, false);
     }
 
     for (TrainingPlan run : List.of(run(USUAL), begun, run(withMean(52), "privacy.epsilon=1"))) {
@@ -515,7 +515,7 @@ class PreprocessingConsentTest {
         .as("the keeper")
         .isEmpty();
 
-    home("a").remember(PartnerHome.CONSENT, true);
+    home("a").remember(PartnerFiles.CONSENT, true);
     site.consent.renew();
     assertThat(answer(site, begun)).isEqualTo("joins");
   }

@@ -251,7 +251,7 @@ class RunConsentTest {
                     ImportedNetwork.toLog(
                         Weights.full(seeded.layout(), seeded.initialParameters()))));
     assertThat(question(slow)).containsExactly(WEIGHTS);
-    assertThat(clinic.home.lines(PartnerHome.BUDGET)).as("nothing is reserved").isEmpty();
+    assertThat(clinic.home.lines(PartnerFiles.BUDGET)).as("nothing is reserved").isEmpty();
     clinic.answer(slow, false);
     assertThat(clinic.decide(slow).objection().orElseThrow().reason())
         .isEqualTo(AbsenceReason.CONSENT);

@@ -139,7 +139,7 @@ class ValidationAttacksTest {
 
   @Test
   void aDamagedRuleIsNotDrawnAgain() {
-    clinic.home.write(SplitStore.FILE, "{}");
+    clinic.home.write(PartnerFiles.SPLIT, "{}");
     assertThatThrownBy(() -> prepare(IntStream.range(0, 400)))
         .hasMessageContaining("held-out.json is damaged");
   }

@@ -1,6 +1,8 @@
 package io.coppice.keeper;
 
 import io.coppice.common.WholeFile;
+import io.coppice.consent.PartnerFiles;
+import io.coppice.consent.StoredJson;
 import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.schemas.Digests;
 import java.io.IOException;
@@ -17,6 +19,7 @@ import java.security.spec.X509EncodedKeySpec;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -48,24 +51,32 @@ final class KeeperMemory {
     if (!Files.exists(file)) {
       return Optional.empty();
     }
+    Map<String, String[]> lines = new LinkedHashMap<>();
+    KeeperMemory memory;
     try {
-      Map<String, String[]> lines = new LinkedHashMap<>();
       for (String line : Files.readAllLines(file)) {
         String[] words = line.split(" ");
         lines.put(words[0], words);
       }
-      return Optional.of(
+      memory =
           new KeeperMemory(
               file,
               new RunKeys(pair("X25519", lines.get(X25519)), pair("ML-KEM", lines.get(ML_KEM))),
               Integer.parseInt(lines.get(ANSWERED)[1]),
-              ByteBuffer.wrap(HexFormat.of().parseHex(lines.get(ANSWERED)[2]))));
+              ByteBuffer.wrap(HexFormat.of().parseHex(lines.get(ANSWERED)[2])));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (GeneralSecurityException | RuntimeException e) {
       throw new IllegalStateException(
           file + " is damaged; without it, this keeper cannot unblind the run.", e);
     }
+    lines.forEach(
+        (name, words) -> {
+          if (!List.of(X25519, ML_KEM, ANSWERED, "").contains(name) || words.length > 3) {
+            throw StoredJson.needsNewer(file, name); // only the name, because the rest is secret
+          }
+        });
+    return Optional.of(memory);
   }
 
   private static KeyPair pair(String algorithm, String[] line) throws GeneralSecurityException {
@@ -146,7 +157,7 @@ final class KeeperMemory {
   }
 
   private static Path endMark(Path file) {
-    return Path.of(file + ".ended");
+    return Path.of(file + PartnerFiles.ENDED_SUFFIX);
   }
 
   /** Forgets the keys. From now on, nobody can read what was sent to this keeper. */

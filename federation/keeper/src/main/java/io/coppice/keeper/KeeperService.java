@@ -1,6 +1,7 @@
 package io.coppice.keeper;
 
 import io.coppice.consent.DefinitionRefusal;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
@@ -50,7 +51,7 @@ public final class KeeperService extends RunService {
       LOG.error("run {} names keeper {} with another key", run.id(), identity.name());
       return List.of();
     }
-    Path file = directory.resolve(run.id() + ".keys");
+    Path file = directory.resolve(run.id() + PartnerFiles.KEYS_SUFFIX);
     if (!Files.exists(file) && wasFinished(run)) {
       return List.of();
     }

@@ -75,4 +75,14 @@ class KeeperMemoryTest {
     assertThat(KeeperMemory.hasEnded(file)).isTrue();
     assertThat(KeeperMemory.read(file)).isEmpty();
   }
+
+  @Test
+  void aNewerFileIsNotRewritten() throws IOException {
+    KeeperMemory memory = KeeperMemory.create(file);
+    String newer = Files.readString(file) + "\nrefused 3";
+    Files.writeString(file, newer);
+    assertThatThrownBy(() -> memory.remember(3, LIST))
+        .hasMessageContaining("needs a newer Coppice");
+    assertThat(file).hasContent(newer);
+  }
 }

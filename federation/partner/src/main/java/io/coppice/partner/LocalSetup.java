@@ -4,6 +4,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.Dataset;
 import io.coppice.engine.WarmUp;
@@ -77,7 +78,7 @@ record LocalSetup(
       }
       data = UserError.reading("--data", () -> new LocalDataSource(home, path, owner));
     }
-    Path pulled = home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
+    Path pulled = home.file(PartnerFiles.SNAPSHOT).toAbsolutePath().normalize();
     if (home.data().equals(Optional.of(pulled))
         && !pulled.startsWith(path.toAbsolutePath().normalize())) {
       home.deletePulledRows(); // this copy would miss later deletions in its source topic

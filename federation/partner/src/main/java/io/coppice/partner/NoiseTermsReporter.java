@@ -3,6 +3,7 @@ package io.coppice.partner;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.LocalDataSource;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PrivacyBudget;
 import io.coppice.protocol.RefusedException;
@@ -53,7 +54,7 @@ final class NoiseTermsReporter {
 
   void reportIfChanged(Set<String> openRuns) {
     boolean isPerPerson = data.filter(LocalDataSource::hasIdentifier).isPresent();
-    long budgetModified = home.file(PartnerHome.BUDGET).toFile().lastModified();
+    long budgetModified = home.file(PartnerFiles.BUDGET).toFile().lastModified();
     Inputs inputs =
         new Inputs(
             home.noise(), home.limit(), openRuns, isPerPerson, home.runsKeeper(), budgetModified);

@@ -3,6 +3,7 @@ package io.coppice.partner;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import java.time.Duration;
 import java.time.LocalDate;
@@ -14,7 +15,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Passes events to the listener, one at a time. The latest important ones are also saved in {@link
- * PartnerHome#NEWS}, so that the data's owner can read them later. Thread-safe.
+ * PartnerFiles#NEWS}, so that the data's owner can read them later. Thread-safe.
  */
 final class OwnerMessages implements Notifier {
 
@@ -77,10 +78,10 @@ final class OwnerMessages implements Notifier {
   }
 
   private void addNews(PartnerEvent event) {
-    List<String> news = new ArrayList<>(home.lines(PartnerHome.NEWS));
+    List<String> news = new ArrayList<>(home.lines(PartnerFiles.NEWS));
     news.add(LocalDate.now(ZoneId.systemDefault()) + "  " + event.text());
     home.write(
-        PartnerHome.NEWS,
+        PartnerFiles.NEWS,
         "What happened last.",
         news.stream().skip(Math.max(0, news.size() - NEWS_LINES)));
   }

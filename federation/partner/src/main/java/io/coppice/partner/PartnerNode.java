@@ -12,6 +12,7 @@ import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
 import io.coppice.consent.PrivacyBudget;
@@ -329,7 +330,7 @@ public final class PartnerNode implements AutoCloseable {
             "%s is invited as a keeper without data: run 'coppice join' without --data, --quorum and --no-keeper.",
             home.partner());
       }
-      runsKeeper.ifPresent(runsOne -> home.remember(PartnerHome.KEEPER, runsOne));
+      runsKeeper.ifPresent(runsOne -> home.remember(PartnerFiles.KEEPER, runsOne));
       partnerList.ifPresent(home::rememberPartnerList);
       quorum.ifPresent(new ConsentPolicy(home)::limitQuorum);
       maxEpsilon.ifPresent(home::rememberLimit);
@@ -512,7 +513,7 @@ public final class PartnerNode implements AutoCloseable {
       if (trainer.isPresent() && !home.trustsOperatorWeights()) {
         throw UserError.failed(
             "Your own network needs the operator's initial weights. To be asked again, delete %s.",
-            home.file(PartnerHome.ANY_NETWORK));
+            home.file(PartnerFiles.ANY_NETWORK));
       }
       trainer.ifPresent(questions::askAbout);
       trainer.ifPresent(_ -> home.forgetData());
@@ -776,7 +777,8 @@ public final class PartnerNode implements AutoCloseable {
     }
     // The caller may close the node next, so its keeper's last receipt must be written, too.
     while (keeper.activeRunIds().contains(runId)
-        || home.lines("models.txt").stream().noneMatch(line -> line.startsWith(runId + " "))) {
+        || home.lines(PartnerFiles.FINISHED_RUNS).stream()
+            .noneMatch(line -> line.startsWith(runId + " "))) {
       if (awaitEnd(LOOK)) {
         throw UserError.failed("The partner was closed before run %s gave a model.", runId);
       }
@@ -786,7 +788,7 @@ public final class PartnerNode implements AutoCloseable {
     Path file = store.keptFile(name);
     if (Files.notExists(file)) {
       throw UserError.failed(
-          "Run %s gave you no model; %s says why.", runId, home.file(PartnerHome.NEWS));
+          "Run %s gave you no model; %s says why.", runId, home.file(PartnerFiles.NEWS));
     }
     Failures.throwIf(
         store.verdict(name).warnings().stream().map(Diagnostic::text).findFirst(),

@@ -8,6 +8,7 @@ import io.coppice.consent.ConsentDecision.Subject;
 import io.coppice.consent.ConsentForm;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.consent.PartnerSets.Word;
@@ -100,9 +101,9 @@ final class Questions {
         askToJoin(awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS), hasTrainer);
       }
       home.cover(kind);
-      home.remember(PartnerHome.CONSENT, true);
+      home.remember(PartnerFiles.CONSENT, true);
     }
-    if (hasTrainer && home.answer(PartnerHome.ANY_NETWORK).isEmpty()) {
+    if (hasTrainer && home.answer(PartnerFiles.ANY_NETWORK).isEmpty()) {
       home.rememberTrust(isYes(new Question.OperatorWeights()));
     }
   }
@@ -144,7 +145,7 @@ final class Questions {
           "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
     }
     if (!isYes(participation(partners, hasTrainer))) {
-      home.remember(PartnerHome.CONSENT, false);
+      home.remember(PartnerFiles.CONSENT, false);
       throw UserError.failed("Without your consent, nothing happens. No data were sent.");
     }
     agree(partners, former);
@@ -195,21 +196,21 @@ final class Questions {
    * @throws UserError if the owner does not agree, or nobody can answer
    */
   void askAbout(Trainer trainer) {
-    if (trainer.hasOwnLoop() && !home.answer(PartnerHome.OWN_LOOP).orElse(false)) {
+    if (trainer.hasOwnLoop() && !home.answer(PartnerFiles.OWN_LOOP).orElse(false)) {
       if (!isYes(new Question.OwnLoop())) {
         throw UserError.failed(
             "No data were sent. To keep these protections, pass loss= instead of train= or client=.");
       }
-      home.remember(PartnerHome.OWN_LOOP, true);
+      home.remember(PartnerFiles.OWN_LOOP, true);
     }
-    List<String> agreed = home.lines(PartnerHome.BUFFERS);
+    List<String> agreed = home.lines(PartnerFiles.BUFFERS);
     List<String> open = trainer.buffers().stream().filter(name -> !agreed.contains(name)).toList();
     if (!open.isEmpty()) {
       if (!isYes(new Question.Buffers(open))) {
         throw UserError.failed("You cannot take part with these buffers. No data were sent.");
       }
       home.write(
-          PartnerHome.BUFFERS,
+          PartnerFiles.BUFFERS,
           "You have agreed to send these buffers. Delete a line to be asked again.",
           Stream.concat(agreed.stream(), open.stream()));
     }

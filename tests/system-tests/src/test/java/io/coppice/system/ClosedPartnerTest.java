@@ -2,6 +2,7 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.PartnerNode;
 import io.coppice.testing.Await;
@@ -36,7 +37,7 @@ class ClosedPartnerTest extends CoalitionStory {
 
   private WeakReference<PartnerNode> takePart(PartnerHome home) throws InterruptedException {
     PartnerNode node =
-        PartnerNode.builder(home.file(PartnerHome.INVITATION), home.directory()).start();
+        PartnerNode.builder(home.file(PartnerFiles.INVITATION), home.directory()).start();
     try (node) {
       assertThat(node.awaitModel("stay-1")).exists();
       assertThat(ownThreads()).anyMatch(name -> name.startsWith("HttpClient"));

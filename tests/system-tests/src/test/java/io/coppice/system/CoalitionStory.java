@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
 import io.coppice.protocol.log.EventLog;
@@ -118,7 +119,7 @@ abstract class CoalitionStory {
   void join(Machine hospital, String data, String... options) throws IOException {
     PartnerHome home = homeOf(hospital);
     home.subdirectory("");
-    home.remember(PartnerHome.ANY_RECIPE, true);
+    home.remember(PartnerFiles.ANY_RECIPE, true);
     home.rememberNoise(false);
     startJoin(hospital, data, options).answer("yes", "yes");
   }

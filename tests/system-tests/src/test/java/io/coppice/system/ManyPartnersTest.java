@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.coppice.consent.ConsentPolicy;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerSets;
 import io.coppice.console.CommandRun;
@@ -100,8 +101,8 @@ class ManyPartnersTest {
     }
     for (Member member : members) {
       new ConsentPolicy(member.home).remember(PartnerSets.Word.YES, set);
-      member.home.remember(PartnerHome.CONSENT, true);
-      member.home.remember(PartnerHome.ANY_RECIPE, true); // the runs are short
+      member.home.remember(PartnerFiles.CONSENT, true);
+      member.home.remember(PartnerFiles.ANY_RECIPE, true); // the runs are short
       member.home.rememberNoise(false);
     }
   }
@@ -126,7 +127,7 @@ class ManyPartnersTest {
     for (Member member : some) {
       PrintWriter out = new PrintWriter(member.output, true);
       running.add(
-          PartnerNode.builder(member.home.file(PartnerHome.INVITATION), member.home.directory())
+          PartnerNode.builder(member.home.file(PartnerFiles.INVITATION), member.home.directory())
               .data(table(member.home.partner()))
               .approver(new TerminalApprover(Reader.of("y\n"), out))
               .listener(event -> out.println(event.text()))

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.coppice.common.WholeFile;
 import io.coppice.common.encoding.Encoding;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.console.CommandRun;
 import io.coppice.learning.onnx.WeightsFile;
@@ -481,7 +482,7 @@ class PythonPartnersTest {
     cluster.await("north has answered", () -> output("north").contains("takes part"));
     for (String file :
         List.of(
-            "sets.json", PartnerHome.CONSENT, PartnerHome.ANY_NETWORK, PartnerHome.ANY_RECIPE)) {
+            "sets.json", PartnerFiles.CONSENT, PartnerFiles.ANY_NETWORK, PartnerFiles.ANY_RECIPE)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
     }
     List<String> join =
@@ -522,7 +523,7 @@ class PythonPartnersTest {
       // The script alone would get only half of the way.
       assertThat(east.awaitParameters("after"))
           .containsExactly(new float[] {1, -0.5f}, within(0.15f));
-      new PartnerHome("east", directory.resolve("east")).remember(PartnerHome.ANY_NETWORK, false);
+      new PartnerHome("east", directory.resolve("east")).remember(PartnerFiles.ANY_NETWORK, false);
       assertThatThrownBy(() -> east.awaitParameters("after"))
           .hasMessageContaining("is NOT verified");
     }

@@ -2,6 +2,7 @@ package io.coppice.console.data;
 
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.serving.OwnTopic;
 import io.coppice.serving.TopicSnapshot;
@@ -15,9 +16,6 @@ import picocli.CommandLine.Option;
 
 /** How {@code data pull} and {@code join} read a topic. */
 public final class SnapshotOptions {
-
-  /** Address, meaning of the keys, and file of properties: one per line. */
-  private static final String TOPIC = "topic.txt";
 
   @Option(names = "--rows", paramLabel = "latest|all")
   private TopicSnapshot.Rows rows;
@@ -42,7 +40,7 @@ public final class SnapshotOptions {
 
   /** Where a partner keeps its snapshot. The owner's data.yaml belongs beside it. */
   public static Path snapshotIn(PartnerHome home) {
-    return home.file(PartnerHome.SNAPSHOT).toAbsolutePath().normalize();
+    return home.file(PartnerFiles.SNAPSHOT).toAbsolutePath().normalize();
   }
 
   /**
@@ -53,7 +51,7 @@ public final class SnapshotOptions {
   public Optional<TopicSnapshot> ofPartner(PartnerHome home, String data)
       throws IOException, InterruptedException {
     Path file = snapshotIn(home);
-    List<String> last = home.lines(TOPIC);
+    List<String> last = home.lines(PartnerFiles.TOPIC);
     boolean resumes = data == null && last.size() > 1 && home.data().equals(Optional.of(file));
     if (resumes) {
       rows = rows != null ? rows : TopicSnapshot.Rows.valueOf(last.get(1));
@@ -63,19 +61,20 @@ public final class SnapshotOptions {
       }
     } else if (!isTopic(data)) {
       if (rows != null || config != null) {
-        throw UserError.badInput("--rows and --kafka-config need --data kafka://HOST:PORT/TOPIC.");
+        throw UserError.badInput(
+            "--rows and --kafka-config need --data kafka://HOST:PORT/PartnerFiles.TOPIC.");
       }
       return Optional.empty();
     }
     String address = resumes ? last.getFirst() : data;
     TopicSnapshot snapshot = snapshot("--data", address, file);
-    home.subdirectory("snapshot");
+    home.subdirectory(PartnerFiles.SNAPSHOTS);
     List<String> now = lines(address);
     if (!now.equals(last)) {
       if (!last.isEmpty() && !home.hasWithdrawn()) {
-        replace(snapshot, home.file(PartnerHome.TRIAL_SNAPSHOT));
+        replace(snapshot, home.file(PartnerFiles.TRIAL_SNAPSHOT));
       }
-      home.write(TOPIC, "The topic that this partner trains from.", now.stream());
+      home.write(PartnerFiles.TOPIC, "The topic that this partner trains from.", now.stream());
     }
     return Optional.of(snapshot);
   }
@@ -91,7 +90,7 @@ public final class SnapshotOptions {
   /** Whether a partner reads this topic already, and in the same way. */
   public boolean isInUse(PartnerHome home, String address) {
     return home.data().equals(Optional.of(snapshotIn(home)))
-        && home.lines(TOPIC).equals(lines(address));
+        && home.lines(PartnerFiles.TOPIC).equals(lines(address));
   }
 
   private List<String> lines(String address) {

@@ -1,11 +1,14 @@
 package io.coppice.partner.models;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.StoredJson;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Split;
 import io.coppice.learning.export.Predictions;
@@ -29,9 +32,6 @@ import java.util.Optional;
  * It also keeps a copy of its common model, because newer models may have learnt the damage.
  */
 record ExportCheck(PartnerHome home, String series) {
-
-  private static final ObjectMapper JSON =
-      new ObjectMapper().enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
   /** A sound export with this many times the rows halves the standard errors of the reference. */
   private static final int MUCH_LARGER = 4;
@@ -62,6 +62,8 @@ record ExportCheck(PartnerHome home, String series) {
     } catch (JsonProcessingException | DataFormatException _) {
       String text = "They cannot be compared with earlier ones, because a file in %s is damaged.";
       return Optional.of(new Doubt(text.formatted(directory()), false, false));
+    } catch (UserError e) {
+      return Optional.of(new Doubt(e.getMessage(), false, false));
     }
     return change(Split.TRAIN, figures(judge, train), reference.train)
         .or(() -> test.flatMap(data -> change(Split.TEST, figures(judge, data), reference.test)));
@@ -122,7 +124,7 @@ record ExportCheck(PartnerHome home, String series) {
     // After a crash, the old figures must not be compared under the new model.
     WholeFile.delete(figuresFile());
     common.write(modelFile());
-    WholeFile.writeSecret(figuresFile(), JSON.writeValueAsBytes(reference));
+    WholeFile.writeSecret(figuresFile(), StoredJson.JSON.writeValueAsBytes(reference));
   }
 
   /** Predicts as many samples of some data as a small device can afford after each export. */
@@ -158,7 +160,8 @@ record ExportCheck(PartnerHome home, String series) {
   }
 
   private Reference reference() throws IOException {
-    return JSON.readValue(figuresFile().toFile(), Reference.class);
+    return StoredJson.parse(
+        figuresFile(), new String(Files.readAllBytes(figuresFile()), UTF_8), Reference.class);
   }
 
   private TrainedModel judge() {
@@ -166,18 +169,18 @@ record ExportCheck(PartnerHome home, String series) {
   }
 
   private Path directory() {
-    return home.file("references").resolve(series);
+    return home.file(PartnerFiles.REFERENCES).resolve(series);
   }
 
   private Path figuresFile() {
-    return directory().resolve("figures.json");
+    return directory().resolve(PartnerFiles.FIGURES);
   }
 
   private Path modelFile() {
-    return directory().resolve("model.onnx");
+    return directory().resolve(PartnerFiles.MODEL);
   }
 
   private Path warnedFile() {
-    return directory().resolve("warned");
+    return directory().resolve(PartnerFiles.WARNED);
   }
 }

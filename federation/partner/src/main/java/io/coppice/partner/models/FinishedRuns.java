@@ -6,6 +6,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ScoreWaits.Provisional;
@@ -46,8 +47,6 @@ import java.util.stream.Stream;
  * but not used.
  */
 final class FinishedRuns {
-
-  private static final String FILE = "models.txt";
 
   /** How long to wait for a run's final evaluation, which arrives after the run has ended. */
   private static final Duration LAST_TEST = Duration.ofMinutes(15);
@@ -102,7 +101,9 @@ final class FinishedRuns {
 
   /** The ids of the runs whose model a partner has chosen, if they had one. */
   static List<String> considered(PartnerHome home) {
-    return home.lines(FILE).stream().map(line -> line.split(" ", 2)[0]).toList();
+    return home.lines(PartnerFiles.FINISHED_RUNS).stream()
+        .map(line -> line.split(" ", 2)[0])
+        .toList();
   }
 
   private static String key(TrainingPlan run) {
@@ -117,7 +118,7 @@ final class FinishedRuns {
    */
   boolean takeNew(Taker taker) throws InterruptedException {
     List<TrainingPlan> all = TrainingPlans.all(log);
-    List<String> done = home.lines(FILE);
+    List<String> done = home.lines(PartnerFiles.FINISHED_RUNS);
     Map<String, Map<Place, Long>> grown = new HashMap<>();
     all.stream().filter(this::isProvisional).forEach(run -> grown.put(key(run), ends(run)));
     grown.entrySet().removeAll(readUpTo.entrySet());
@@ -176,9 +177,10 @@ final class FinishedRuns {
 
   private void noteConsidered(TrainingPlan run) {
     home.write(
-        FILE,
+        PartnerFiles.FINISHED_RUNS,
         "Runs whose models were considered.",
-        Stream.concat(home.lines(FILE).stream(), Stream.of(key(run))).distinct());
+        Stream.concat(home.lines(PartnerFiles.FINISHED_RUNS).stream(), Stream.of(key(run)))
+            .distinct());
     waits.end(key(run));
   }
 

@@ -5,6 +5,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.relay.Invitation;
@@ -42,25 +43,14 @@ import java.util.stream.Stream;
  */
 public record ModelStore(PartnerHome home) {
 
-  private static final String MODEL = "model.onnx";
-  private static final String COMMON = "common.onnx";
-  static final String ADAPTED = ".adapted";
-  private static final String PERSONAL = "personal";
-  private static final String WAITING = "waiting/";
-  private static final String SETTLED = "settled/";
-  private static final String SHARED = "share-path";
-
   private static final Set<PosixFilePermission> READABLE =
       PosixFilePermissions.fromString("rw-r--r--");
 
   /**
-   * The second line of the file {@link #SHARED}, if the owner has agreed to share personalised
-   * models.
+   * The second line of the file {@link PartnerFiles#SHARE_PATH}, if the owner has agreed to share
+   * personalised models.
    */
   private static final String WITH_ADAPTED = "with adapted models";
-
-  /** The file that names a model's series, and in a second line its predecessor. */
-  private static final String ORIGIN = "origin.txt";
 
   /**
    * Finds the store in {@code directory} if that is a partner's directory, or else in a direct
@@ -90,13 +80,13 @@ public record ModelStore(PartnerHome home) {
   }
 
   private static boolean isHome(Path directory) {
-    return Files.exists(directory.resolve(PartnerHome.INVITATION))
-        && Files.exists(directory.resolve(PartnerHome.PROPERTIES));
+    return Files.exists(directory.resolve(PartnerFiles.INVITATION))
+        && Files.exists(directory.resolve(PartnerFiles.PROPERTIES));
   }
 
   private static ModelStore in(Path home) {
     return new ModelStore(
-        new PartnerHome(Invitation.read(home.resolve(PartnerHome.INVITATION)).partner(), home));
+        new PartnerHome(Invitation.read(home.resolve(PartnerFiles.INVITATION)).partner(), home));
   }
 
   /**
@@ -105,8 +95,8 @@ public record ModelStore(PartnerHome home) {
    * @throws UserError if there is none
    */
   public String current() {
-    checkNotCopied(home.file("current"));
-    return target(home.file("current"))
+    checkNotCopied(home.file(PartnerFiles.CURRENT));
+    return target(home.file(PartnerFiles.CURRENT))
         .orElseThrow(
             () ->
                 UserError.failed(
@@ -120,16 +110,16 @@ public record ModelStore(PartnerHome home) {
    */
   public Path currentFile() {
     var _ = current();
-    return home.file("current").resolve(MODEL);
+    return home.file(PartnerFiles.CURRENT).resolve(PartnerFiles.MODEL);
   }
 
   public boolean hasCurrent() {
-    return Files.exists(home.file("current"));
+    return Files.exists(home.file(PartnerFiles.CURRENT));
   }
 
   /** The names of all series. */
   List<String> series() {
-    return entries("series")
+    return entries(PartnerFiles.SERIES)
         .map(link -> link.getFileName().toString())
         .filter(name -> !name.endsWith(".part"))
         .toList();
@@ -147,32 +137,37 @@ public record ModelStore(PartnerHome home) {
    */
   Optional<String> baseOf(String series) {
     Optional<String> answering = bestOf(series).map(ModelStore::commonName);
-    return home.lines("bases/" + series).stream()
+    return home.lines(PartnerFiles.BASES + "/" + series).stream()
         .filter(name -> Files.exists(common(name)))
         .findFirst()
         .or(() -> answering);
   }
 
   void setBase(String name) {
-    home.subdirectory("bases");
+    home.subdirectory(PartnerFiles.BASES);
     home.write(
-        "bases/" + origin(name).getFirst(), "The common model of a series.", Stream.of(name));
+        PartnerFiles.BASES + "/" + origin(name).getFirst(),
+        "The common model of a series.",
+        Stream.of(name));
   }
 
   /** The model that is to be tested as soon as the partner's data no longer look damaged. */
   Optional<String> waitingIn(String series) {
-    return home.lines(WAITING + series).stream()
+    return home.lines(PartnerFiles.WAITING + "/" + series).stream()
         .filter(name -> Files.exists(file(name)))
         .findFirst();
   }
 
   void setWaiting(String series, String name) {
-    home.subdirectory(WAITING);
-    home.write(WAITING + series, "The model that waits for a sound export.", Stream.of(name));
+    home.subdirectory(PartnerFiles.WAITING);
+    home.write(
+        PartnerFiles.WAITING + "/" + series,
+        "The model that waits for a sound export.",
+        Stream.of(name));
   }
 
   void stopWaiting(String series) throws IOException {
-    WholeFile.delete(home.file(WAITING + series));
+    WholeFile.delete(home.file(PartnerFiles.WAITING + "/" + series));
   }
 
   /**
@@ -180,11 +175,11 @@ public record ModelStore(PartnerHome home) {
    * from an earlier base.
    */
   Optional<String> personalOf(String series) {
-    return bestOf(series).filter(name -> name.endsWith(ADAPTED));
+    return bestOf(series).filter(name -> name.endsWith(PartnerFiles.ADAPTED_SUFFIX));
   }
 
   private static String commonName(String name) {
-    return name.replace(ADAPTED, "");
+    return name.replace(PartnerFiles.ADAPTED_SUFFIX, "");
   }
 
   /** The model that serves predictions for a series. */
@@ -198,12 +193,12 @@ public record ModelStore(PartnerHome home) {
    */
   private static Path seriesLink(String series) {
     LogKeys.checkGivenName("The series", series);
-    return Path.of("series", series);
+    return Path.of(PartnerFiles.SERIES, series);
   }
 
   /** The names of the models that serve predictions, one per series. */
   List<String> best() {
-    return entries("series").flatMap(link -> target(link).stream()).toList();
+    return entries(PartnerFiles.SERIES).flatMap(link -> target(link).stream()).toList();
   }
 
   private static Optional<String> target(Path link) {
@@ -230,7 +225,7 @@ public record ModelStore(PartnerHome home) {
   }
 
   public Path file(String name) {
-    return home.file("models").resolve(name).resolve(MODEL);
+    return home.file(PartnerFiles.MODELS).resolve(name).resolve(PartnerFiles.MODEL);
   }
 
   /** Why a stored model is held back, unless its owner has accepted it. */
@@ -249,7 +244,7 @@ public record ModelStore(PartnerHome home) {
 
   /** Whether a run had a stored model already when the owner last chose one of this series. */
   boolean isSettled(String series, String run) {
-    return home.lines(SETTLED + series).contains(run);
+    return home.lines(PartnerFiles.SETTLED + "/" + series).contains(run);
   }
 
   /**
@@ -269,7 +264,7 @@ public record ModelStore(PartnerHome home) {
   }
 
   private Stream<String> modelsOf(String series) {
-    return entries("models")
+    return entries(PartnerFiles.MODELS)
         .map(directory -> directory.getFileName().toString())
         .filter(name -> origin(name).indexOf(series) == 0 && Files.exists(file(name)));
   }
@@ -280,7 +275,10 @@ public record ModelStore(PartnerHome home) {
    */
   Path common(String name) {
     Path own = file(commonName(name));
-    return Files.exists(own) ? own : file(commonName(name) + ADAPTED).resolveSibling(COMMON);
+    return Files.exists(own)
+        ? own
+        : file(commonName(name) + PartnerFiles.ADAPTED_SUFFIX)
+            .resolveSibling(PartnerFiles.COMMON_MODEL);
   }
 
   /**
@@ -289,7 +287,10 @@ public record ModelStore(PartnerHome home) {
    */
   private void restore(String base) throws IOException {
     if (Files.notExists(file(base))) {
-      write("models/" + base, ModelCard.readWithKnown(common(base)), origin(base).stream());
+      write(
+          PartnerFiles.MODELS + "/" + base,
+          ModelCard.readWithKnown(common(base)),
+          origin(base).stream());
     }
   }
 
@@ -308,8 +309,17 @@ public record ModelStore(PartnerHome home) {
   }
 
   private List<String> origin(String name) {
-    List<String> own = home.lines("models/" + name + "/" + ORIGIN);
-    return own.isEmpty() ? home.lines("models/" + name + ADAPTED + "/" + ORIGIN) : own;
+    List<String> own =
+        home.lines(PartnerFiles.MODELS + "/" + name + "/" + PartnerFiles.MODEL_ORIGIN);
+    return own.isEmpty()
+        ? home.lines(
+            PartnerFiles.MODELS
+                + "/"
+                + name
+                + PartnerFiles.ADAPTED_SUFFIX
+                + "/"
+                + PartnerFiles.MODEL_ORIGIN)
+        : own;
   }
 
   /** The models that came before this one, newest first, unless the owner has deleted them. */
@@ -337,7 +347,10 @@ public record ModelStore(PartnerHome home) {
       }
       name = common.model().run() + "." + i;
     }
-    write("models/" + name, common, Stream.concat(Stream.of(series), baseOf(series).stream()));
+    write(
+        PartnerFiles.MODELS + "/" + name,
+        common,
+        Stream.concat(Stream.of(series), baseOf(series).stream()));
     return name;
   }
 
@@ -349,9 +362,9 @@ public record ModelStore(PartnerHome home) {
   String addPersonal(String base, ModelCard personal, ModelCard common, RowHashes rows)
       throws IOException {
     restore(base);
-    String name = base + ADAPTED;
-    String directory = PERSONAL + "/" + UUID.randomUUID() + "/" + name;
-    Path copy = home.subdirectory(directory).resolve(COMMON);
+    String name = base + PartnerFiles.ADAPTED_SUFFIX;
+    String directory = PartnerFiles.PERSONAL + "/" + UUID.randomUUID() + "/" + name;
+    Path copy = home.subdirectory(directory).resolve(PartnerFiles.COMMON_MODEL);
     WholeFile.write(copy, part -> Files.copy(file(base), part));
     common.writeBeside(copy);
     rows.write(home.file(directory));
@@ -370,15 +383,19 @@ public record ModelStore(PartnerHome home) {
   public List<Path> personalFiles() {
     boolean isShared =
         sharesAdapted()
-            && target(home.file("current")).filter(name -> name.endsWith(ADAPTED)).isPresent();
+            && target(home.file(PartnerFiles.CURRENT))
+                .filter(name -> name.endsWith(PartnerFiles.ADAPTED_SUFFIX))
+                .isPresent();
     return Stream.concat(
-            personalLinks(), home.lines(SHARED).stream().limit(isShared ? 1 : 0).map(Path::of))
-        .map(directory -> directory.resolve(MODEL))
+            personalLinks(),
+            home.lines(PartnerFiles.SHARE_PATH).stream().limit(isShared ? 1 : 0).map(Path::of))
+        .map(directory -> directory.resolve(PartnerFiles.MODEL))
         .toList();
   }
 
   private Stream<Path> personalLinks() {
-    return entries("models").filter(path -> path.toString().endsWith(ADAPTED));
+    return entries(PartnerFiles.MODELS)
+        .filter(path -> path.toString().endsWith(PartnerFiles.ADAPTED_SUFFIX));
   }
 
   /**
@@ -410,7 +427,7 @@ public record ModelStore(PartnerHome home) {
         WholeFile.deleteAll(link);
       }
     }
-    for (Path version : entries(PERSONAL).toList()) {
+    for (Path version : entries(PartnerFiles.PERSONAL).toList()) {
       // The owner may keep files here, too. Our directories are named by a UUID.
       boolean isOurs = version.getFileName().toString().matches("[0-9a-f-]{36}");
       if (isOurs && !kept.contains(version.toRealPath())) {
@@ -422,12 +439,16 @@ public record ModelStore(PartnerHome home) {
 
   /** The file of a common model's adapted model if there is one, or else its own. */
   public Path keptFile(String name) {
-    return file(origin(name + ADAPTED).isEmpty() ? name : name + ADAPTED);
+    return file(
+        origin(name + PartnerFiles.ADAPTED_SUFFIX).isEmpty()
+            ? name
+            : name + PartnerFiles.ADAPTED_SUFFIX);
   }
 
   private void write(String directory, ModelCard card, Stream<String> origin) throws IOException {
-    card.write(home.subdirectory(directory).resolve(MODEL));
-    home.write(directory + "/" + ORIGIN, "The series, and the model before.", origin);
+    card.write(home.subdirectory(directory).resolve(PartnerFiles.MODEL));
+    home.write(
+        directory + "/" + PartnerFiles.MODEL_ORIGIN, "The series, and the model before.", origin);
   }
 
   /**
@@ -437,11 +458,14 @@ public record ModelStore(PartnerHome home) {
   Path promote(String name) throws IOException {
     restore(commonName(name));
     Path series = seriesLink(origin(name).getFirst());
-    link(home.subdirectory("series").resolve(series.getFileName()), Path.of("..", "models", name));
-    if (!Files.exists(home.file("current"))) {
-      link(home.file("current"), series);
+    link(
+        home.subdirectory(PartnerFiles.SERIES).resolve(series.getFileName()),
+        Path.of("..", PartnerFiles.MODELS, name));
+    if (!Files.exists(home.file(PartnerFiles.CURRENT))) {
+      link(home.file(PartnerFiles.CURRENT), series);
     }
-    return home.file(current().equals(name) ? "current" : series.toString()).resolve(MODEL);
+    return home.file(current().equals(name) ? PartnerFiles.CURRENT : series.toString())
+        .resolve(PartnerFiles.MODEL);
   }
 
   /**
@@ -458,7 +482,7 @@ public record ModelStore(PartnerHome home) {
   public boolean use(String name) throws IOException {
     if (origin(name).isEmpty() || !Files.exists(file(name))) {
       throw UserError.badInput(
-          "You have no model %s; choose a directory in %s.", name, home.file("models"));
+          "You have no model %s; choose a directory in %s.", name, home.file(PartnerFiles.MODELS));
     }
     String series = origin(name).getFirst();
     ModelCard card = UserError.reading(() -> ModelCard.read(file(name)));
@@ -467,15 +491,18 @@ public record ModelStore(PartnerHome home) {
     boolean acceptsRows = isBase && new ExportCheck(home, series).accept();
     if (!isBase) {
       stopWaiting(series);
-      home.subdirectory(SETTLED);
-      home.write(SETTLED + series, "The models that you chose among by hand.", modelsOf(series));
+      home.subdirectory(PartnerFiles.SETTLED);
+      home.write(
+          PartnerFiles.SETTLED + "/" + series,
+          "The models that you chose among by hand.",
+          modelsOf(series));
     }
     if (card.suspicion().isPresent()) {
       new SuspectModels(home).accept(definition.orElseThrow(), card.model().round());
     }
     setBase(commonName(name));
     promote(name);
-    link(home.file("current"), seriesLink(series));
+    link(home.file(PartnerFiles.CURRENT), seriesLink(series));
     definition
         .filter(digest -> Origin.read(home, digest).isEmpty())
         .ifPresent(digest -> new Origin(series, Origin.Trust.OWNER).write(home, digest));
@@ -493,15 +520,18 @@ public record ModelStore(PartnerHome home) {
    * @throws UserError if the directory is missing or cannot be written
    */
   public void shareIn(Optional<Path> directory, boolean withAdapted) {
-    directory.ifPresent(path -> UserError.checkWritable("--share", path.resolve(MODEL)));
+    directory.ifPresent(
+        path -> UserError.checkWritable("--share", path.resolve(PartnerFiles.MODEL)));
     home.subdirectory(""); // creates the partner's directory if this is the first start
-    if (sharesAdapted() && Files.exists(Path.of(home.lines(SHARED).getFirst(), MODEL))) {
+    if (sharesAdapted()
+        && Files.exists(
+            Path.of(home.lines(PartnerFiles.SHARE_PATH).getFirst(), PartnerFiles.MODEL))) {
       // Replace the personal model in the previous directory with the common one. That copy is no
       // longer updated, so it would retain rows that the owner deletes later.
       Failures.throwIf(updateSharedCopy(false), why -> UserError.failed("%s", why));
     }
     home.write(
-        SHARED,
+        PartnerFiles.SHARE_PATH,
         "Where the current model is copied to.",
         directory.stream()
             .map(path -> path.toAbsolutePath().toString())
@@ -510,14 +540,14 @@ public record ModelStore(PartnerHome home) {
   }
 
   private boolean sharesAdapted() {
-    return home.lines(SHARED).contains(WITH_ADAPTED);
+    return home.lines(PartnerFiles.SHARE_PATH).contains(WITH_ADAPTED);
   }
 
   /**
    * Whether models are already copied to this directory, so that the owner need not be asked again.
    */
   public boolean isSharedIn(Path directory) {
-    return home.lines(SHARED).contains(directory.toAbsolutePath().toString());
+    return home.lines(PartnerFiles.SHARE_PATH).contains(directory.toAbsolutePath().toString());
   }
 
   /**
@@ -529,14 +559,15 @@ public record ModelStore(PartnerHome home) {
   }
 
   private Optional<String> updateSharedCopy(boolean withAdapted) {
-    Optional<Path> directory = home.lines(SHARED).stream().findFirst().map(Path::of);
+    Optional<Path> directory =
+        home.lines(PartnerFiles.SHARE_PATH).stream().findFirst().map(Path::of);
     Optional<Path> model =
-        target(home.file("current")).map(withAdapted ? this::file : this::common);
+        target(home.file(PartnerFiles.CURRENT)).map(withAdapted ? this::file : this::common);
     if (directory.isEmpty() || model.isEmpty()) {
       return Optional.empty();
     }
     try {
-      Path copy = directory.get().resolve(MODEL);
+      Path copy = directory.get().resolve(PartnerFiles.MODEL);
       ModelCard card = ModelCard.read(model.get()).with(Optional.empty());
       if (!withAdapted) {
         card.removeOwnScores();
@@ -548,7 +579,7 @@ public record ModelStore(PartnerHome home) {
             Files.setPosixFilePermissions(part, READABLE);
           });
       Files.setPosixFilePermissions(card.writeBeside(copy), READABLE);
-      Files.setPosixFilePermissions(Path.of(copy + ".card.json"), READABLE);
+      Files.setPosixFilePermissions(Path.of(copy + PartnerFiles.CARD_SUFFIX), READABLE);
       return Optional.empty();
     } catch (IOException | DataFormatException e) {
       return Optional.of(

@@ -1,6 +1,8 @@
 package io.coppice.partner.models;
 
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
+import io.coppice.consent.StoredJson;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -14,8 +16,6 @@ import java.util.stream.Stream;
  * @param trust the strongest trust assumption that any run in that chain needs
  */
 record Origin(String series, Trust trust) {
-
-  private static final String DIRECTORY = "origins";
 
   /** Whom the owner must trust for the weights, from the weakest assumption to the strongest. */
   enum Trust {
@@ -39,9 +39,16 @@ record Origin(String series, Trust trust) {
   /**
    * Reads a run's origin; empty if it is missing or damaged, or rests on trust in the operator that
    * the owner has revoked.
+   *
+   * @throws UserError if it needs a newer Coppice
    */
   static Optional<Origin> read(PartnerHome home, String definition) {
-    List<String> lines = home.lines(DIRECTORY + "/" + definition);
+    String name = PartnerFiles.ORIGINS + "/" + definition;
+    List<String> lines = home.lines(name);
+    boolean isKnown = Stream.of(Trust.values()).map(Trust::name).anyMatch(lines::contains);
+    if (lines.size() > 2 || (lines.size() == 2 && !isKnown && lines.getLast().matches("[A-Z_]+"))) {
+      throw StoredJson.needsNewer(home.file(name), lines.getLast());
+    }
     return Stream.of(Trust.values())
         .filter(trust -> lines.size() == 2 && lines.getLast().equals(trust.name()))
         .filter(trust -> trust != Trust.OPERATOR || home.trustsOperatorWeights())
@@ -51,17 +58,18 @@ record Origin(String series, Trust trust) {
 
   /** Whether any stored origin belongs to this chain of retrainings. */
   static boolean hasSeries(PartnerHome home, String series) {
-    return Stream.ofNullable(home.file(DIRECTORY).toFile().list())
+    return Stream.ofNullable(home.file(PartnerFiles.ORIGINS).toFile().list())
         .flatMap(Stream::of)
+        .filter(name -> !name.endsWith(".part"))
         .flatMap(definition -> read(home, definition).stream())
         .anyMatch(origin -> origin.series.equals(series));
   }
 
   void write(PartnerHome home, String definition) {
     synchronized (Origin.class) { // concurrent writes would use the same temporary file
-      home.subdirectory(DIRECTORY);
+      home.subdirectory(PartnerFiles.ORIGINS);
       home.write(
-          DIRECTORY + "/" + definition,
+          PartnerFiles.ORIGINS + "/" + definition,
           "The series of a run, and whom you trust for its initial weights.",
           Stream.of(series, trust));
     }

@@ -4,6 +4,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -87,7 +88,7 @@ final class PersonalModels {
 
   /** The file that stores the {@link State} of a series' last completed personalisation. */
   private static String recordOf(String series) {
-    return "bases/" + series + ".personalised";
+    return PartnerFiles.BASES + "/" + series + PartnerFiles.PERSONALISED_SUFFIX;
   }
 
   /** Rebuilds outdated personal models. If only the rows have changed, that is throttled. */
@@ -310,7 +311,7 @@ final class PersonalModels {
     void giveUp(String why, boolean mayBeConverted) {
       say.warning(
           "not-personalised", "%s is not personalised with your newest rows: %s", base, why);
-      if (!store.bestOf(series).equals(Optional.of(base + ModelStore.ADAPTED))
+      if (!store.bestOf(series).equals(Optional.of(base + PartnerFiles.ADAPTED_SUFFIX))
           || holdsErasedRows(mayBeConverted)) {
         keepCommon();
       } else {
@@ -342,7 +343,7 @@ final class PersonalModels {
     }
 
     private void remember() {
-      home.subdirectory("bases");
+      home.subdirectory(PartnerFiles.BASES);
       home.write(
           recordOf(series),
           "What was personalised last.",

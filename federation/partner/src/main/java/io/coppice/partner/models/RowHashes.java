@@ -1,12 +1,15 @@
 package io.coppice.partner.models;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.common.WholeFile;
+import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
+import io.coppice.consent.StoredJson;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.table.TableSamples;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,9 +30,6 @@ import java.util.stream.Stream;
  * @param trained how many of the rows are training data; they come first
  */
 record RowHashes(List<Long> rows, Set<Long> people, int trained) {
-
-  private static final String FILE = "rows.json";
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   /**
    * Hashes the raw rows, using only the columns that are inputs of the model. Test rows are
@@ -72,16 +72,21 @@ record RowHashes(List<Long> rows, Set<Long> people, int trained) {
         || (isConverted ? newer.rows.size() < rows.size() : missing > 0);
   }
 
-  /** Reads the hashes in a model's directory; empty if they are missing or damaged. */
+  /**
+   * Reads the hashes in a model's directory; empty if this version cannot. The model is then
+   * replaced, because it may hold an erased row.
+   */
   static Optional<RowHashes> read(Path directory) {
     try {
-      return Optional.of(JSON.readValue(directory.resolve(FILE).toFile(), RowHashes.class));
-    } catch (IOException _) {
+      Path file = directory.resolve(PartnerFiles.ROWS);
+      return Optional.of(StoredJson.parse(file, Files.readString(file), RowHashes.class));
+    } catch (IOException | UserError _) {
       return Optional.empty();
     }
   }
 
   void write(Path directory) throws IOException {
-    WholeFile.writeSecret(directory.resolve(FILE), JSON.writeValueAsBytes(this));
+    WholeFile.writeSecret(
+        directory.resolve(PartnerFiles.ROWS), StoredJson.JSON.writeValueAsBytes(this));
   }
 }

@@ -1,6 +1,7 @@
 package io.coppice.partner.models;
 
 import io.coppice.common.user.DataFormatException;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import java.time.Duration;
 import java.util.HashMap;
@@ -14,8 +15,6 @@ import java.util.function.LongSupplier;
  * Both survive restarts. Used by one thread.
  */
 final class ScoreWaits {
-
-  private static final String FILE = "awaited-scores.json";
 
   /**
    * A choice that later scores may change.
@@ -49,7 +48,7 @@ final class ScoreWaits {
 
   private Optional<State> read() {
     try {
-      return home.readJson(FILE, State.class, "");
+      return home.readJson(PartnerFiles.AWAITED_SCORES, State.class, "");
     } catch (DataFormatException _) {
       return Optional.empty(); // the waits start over
     }
@@ -61,7 +60,7 @@ final class ScoreWaits {
     Long before = lastLook.put(run, now);
     if (before != null) {
       state.millis.merge(run, Duration.ofNanos(now - before).toMillis(), Long::sum);
-      home.writeJson(FILE, state);
+      home.writeJson(PartnerFiles.AWAITED_SCORES, state);
     }
     return Duration.ofMillis(state.millis.getOrDefault(run, 0L));
   }
@@ -70,7 +69,7 @@ final class ScoreWaits {
   void end(String run) {
     lastLook.remove(run);
     if (state.millis.remove(run) != null) {
-      home.writeJson(FILE, state);
+      home.writeJson(PartnerFiles.AWAITED_SCORES, state);
     }
   }
 
@@ -78,7 +77,7 @@ final class ScoreWaits {
   void choose(String series, Optional<Provisional> choice) {
     if (!choice.equals(Optional.ofNullable(state.provisional.get(series)))) {
       state.provisional.compute(series, (_, _) -> choice.orElse(null));
-      home.writeJson(FILE, state);
+      home.writeJson(PartnerFiles.AWAITED_SCORES, state);
     }
   }
 

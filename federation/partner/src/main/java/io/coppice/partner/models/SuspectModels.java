@@ -7,6 +7,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.UnreadableLogException;
@@ -34,10 +35,6 @@ public record SuspectModels(PartnerHome home) {
 
   /** The code of the warning about a far worse score. */
   static final String WORSE = "worse-on-own-samples";
-
-  private static final String DIRECTORY = "checks";
-  private static final String ACCEPTED = ".accepted";
-  private static final String SCORED = ".scored";
 
   /** A model that scored far worse on the partner's samples than its run's initial one. */
   private record BadScore(int round, String why) {}
@@ -125,13 +122,14 @@ public record SuspectModels(PartnerHome home) {
 
   /** Makes the model after a round suspect, and all that descend from it. */
   void noteScore(TrainingPlan run, int round, Diagnostic warning) {
-    home.subdirectory(DIRECTORY);
-    home.writeJson(file(run.digest()) + SCORED, new BadScore(round, warning.text()));
+    home.subdirectory(PartnerFiles.CHECKS);
+    home.writeJson(
+        file(run.digest()) + PartnerFiles.SCORED_SUFFIX, new BadScore(round, warning.text()));
   }
 
   private Optional<BadScore> badScore(TrainingPlan run) {
     try {
-      return home.readJson(file(run.digest()) + SCORED, BadScore.class, "");
+      return home.readJson(file(run.digest()) + PartnerFiles.SCORED_SUFFIX, BadScore.class, "");
     } catch (DataFormatException | UserError _) {
       return Optional.of(new BadScore(0, damage(run).text()));
     }
@@ -157,8 +155,8 @@ public record SuspectModels(PartnerHome home) {
    */
   public void accept(String definition, int round) {
     if (!isAccepted(definition, round)) {
-      home.subdirectory(DIRECTORY);
-      home.writeJson(file(definition) + ACCEPTED, round);
+      home.subdirectory(PartnerFiles.CHECKS);
+      home.writeJson(file(definition) + PartnerFiles.ACCEPTED_SUFFIX, round);
     }
   }
 
@@ -168,7 +166,7 @@ public record SuspectModels(PartnerHome home) {
 
   private Optional<Integer> accepted(String definition) {
     try {
-      return home.readJson(file(definition) + ACCEPTED, Integer.class, "");
+      return home.readJson(file(definition) + PartnerFiles.ACCEPTED_SUFFIX, Integer.class, "");
     } catch (DataFormatException | UserError _) {
       return Optional.empty(); // the owner is warned again, and can accept the model again
     }
@@ -187,7 +185,7 @@ public record SuspectModels(PartnerHome home) {
   private Diagnostic damage(TrainingPlan run) {
     return Diagnostic.warning(
         "damaged-check",
-        "%s cannot be read, so a warning about run %s may be lost. Test its model before you use it.",
+        "%s cannot be read, or needs a newer Coppice, so a warning about run %s may be lost. Test its model before you use it.",
         home.file(file(run.digest())),
         run.id());
   }
@@ -195,7 +193,7 @@ public record SuspectModels(PartnerHome home) {
   private void write(TrainingPlan run, MeanCheck check) {
     synchronized (SuspectModels.class) { // concurrent writes would use the same temporary file
       try {
-        home.subdirectory(DIRECTORY);
+        home.subdirectory(PartnerFiles.CHECKS);
         home.writeJson(file(run.digest()), check);
       } catch (UserError e) { // a full disk must not stop the training
         LoggerFactory.getLogger(SuspectModels.class).warn(e.getMessage());
@@ -204,6 +202,6 @@ public record SuspectModels(PartnerHome home) {
   }
 
   private static String file(String definition) {
-    return DIRECTORY + "/" + definition;
+    return PartnerFiles.CHECKS + "/" + definition;
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.partner.trainer;
 
 import io.coppice.consent.CohortHistory;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.protocol.RefusedException;
 import io.coppice.run.settings.DisclosureLimits;
@@ -25,11 +26,6 @@ import java.util.stream.Stream;
  * differ in many samples: see {@link CohortHistory}.
  */
 final class HashedCohorts {
-  /**
-   * The history file. Each line lists the samples added or removed since the previous cohort. Java
-   * trainers use this name too, because renaming it would lose the history of Python partners.
-   */
-  private static final String FILE = "samples-python";
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
   private static final Pattern NAME = Pattern.compile("[0-9a-f]{16}-\\d+");
@@ -52,7 +48,8 @@ final class HashedCohorts {
 
   HashedCohorts(PartnerHome home, long[] hashes) {
     this.home = home;
-    for (String line : home.lines(FILE)) {
+    // Each line lists the samples added or removed since the previous cohort.
+    for (String line : home.lines(PartnerFiles.TRAINER_SAMPLES)) {
       Stream.of(line.split(" ")).mapToInt(this::number).forEach(last::flip);
       history.add(last);
     }
@@ -92,9 +89,9 @@ final class HashedCohorts {
     BitSet change = bits(IntStream.of(cohort));
     if (history.add(change)) {
       change.xor(last);
-      List<String> lines = new ArrayList<>(home.lines(FILE));
+      List<String> lines = new ArrayList<>(home.lines(PartnerFiles.TRAINER_SAMPLES));
       lines.add(change.stream().mapToObj(names::get).sorted().collect(Collectors.joining(" ")));
-      home.write(FILE, String.join("\n", lines) + "\n");
+      home.write(PartnerFiles.TRAINER_SAMPLES, String.join("\n", lines) + "\n");
     }
   }
 
@@ -106,9 +103,8 @@ final class HashedCohorts {
     if (!NAME.matcher(name).matches()) {
       throw new RefusedException(
           AbsenceReason.DATA,
-          "%s is damaged: delete it once at least %d of your samples have changed.",
-          home.file(FILE),
-          MIN);
+          "%s is damaged, or needs a newer Coppice. Upgrade, or restore it from your newest backup.",
+          home.file(PartnerFiles.TRAINER_SAMPLES));
     }
     int number = history.number(name, name);
     names.put(number, name);

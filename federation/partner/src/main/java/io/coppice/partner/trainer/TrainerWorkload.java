@@ -5,6 +5,7 @@ import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.models.LabelCheck;
 import io.coppice.partner.models.ModelGate;
@@ -39,8 +40,6 @@ import org.slf4j.LoggerFactory;
 /** Adapts a custom {@link Trainer} to the agent, the partner's service that takes part in runs. */
 public final class TrainerWorkload implements Workload {
   private static final Logger LOG = LoggerFactory.getLogger(TrainerWorkload.class);
-
-  private static final String AWAITED = "awaited-run.txt";
 
   private final Trainer trainer;
   private final PartnerHome home;
@@ -95,7 +94,7 @@ public final class TrainerWorkload implements Workload {
     }
     if (run.hasNoiselessQuorum()) {
       home.write(
-          AWAITED,
+          PartnerFiles.AWAITED_RUN,
           "The run whose weights your next start gets, if it ends without you.",
           Stream.of(run.digest()));
     }
@@ -132,12 +131,12 @@ public final class TrainerWorkload implements Workload {
 
   /** Whether the trainer has joined a run that can end without it, and has had no result since. */
   boolean awaits(TrainingPlan run) {
-    return home.lines(AWAITED).contains(run.digest());
+    return home.lines(PartnerFiles.AWAITED_RUN).contains(run.digest());
   }
 
   void awaitNothing() {
-    if (!home.lines(AWAITED).isEmpty()) {
-      home.write(AWAITED, "");
+    if (!home.lines(PartnerFiles.AWAITED_RUN).isEmpty()) {
+      home.write(PartnerFiles.AWAITED_RUN, "");
     }
   }
 

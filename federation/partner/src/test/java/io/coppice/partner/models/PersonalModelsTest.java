@@ -6,6 +6,7 @@ import io.coppice.common.WholeFile;
 import io.coppice.common.model.Weights;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.Notifier;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -72,7 +73,7 @@ class PersonalModelsTest {
     home = new PartnerHome("a", directory.resolve("home"));
     store = new ModelStore(home);
     store.shareIn(Optional.of(shared), true);
-    home.remember(PartnerHome.CONSENT, true);
+    home.remember(PartnerFiles.CONSENT, true);
     file = directory.resolve("rows.csv");
     restart();
     export(0, 200, Export.SOUND);
