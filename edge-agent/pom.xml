@@ -28,6 +28,11 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
+      <artifactId>coppice-planner</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
       <artifactId>coppice-schemas</artifactId>
       <type>test-jar</type>
       <scope>test</scope>

@@ -16,15 +16,16 @@
   <dependencies>
     <dependency>
       <groupId>io.coppice</groupId>
-      <artifactId>coppice-planner</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.coppice</groupId>
       <artifactId>coppice-audit</artifactId>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
       <artifactId>coppice-service-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
+      <artifactId>coppice-planner</artifactId>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>

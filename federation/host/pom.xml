@@ -20,6 +20,10 @@
     </dependency>
     <dependency>
       <groupId>io.coppice</groupId>
+      <artifactId>coppice-consent</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.coppice</groupId>
       <artifactId>coppice-audit</artifactId>
     </dependency>
     <dependency>

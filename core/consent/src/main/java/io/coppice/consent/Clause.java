@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.planner.Recipe;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -42,8 +41,9 @@ public sealed interface Clause {
   record Keepers(List<String> keepers) implements Clause {}
 
   /**
-   * The training has no differential privacy, and settings that the owner's consent does not cover.
-   * A yes also holds for the runs that continue it.
+   * The run has settings that the owner's consent does not cover. With differential privacy, these
+   * are only settings that are newer than the consent. A yes also holds for the runs that continue
+   * it.
    *
    * @param risks the known ways in which those settings reveal more
    */

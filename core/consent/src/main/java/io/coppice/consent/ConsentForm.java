@@ -2,7 +2,6 @@ package io.coppice.consent;
 
 import io.coppice.consent.PartnerSets.Word;
 import io.coppice.consent.RunConsent.Concern;
-import io.coppice.planner.Recipe;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Partner;
 import java.nio.file.Path;
@@ -152,11 +151,15 @@ public final class ConsentForm {
   private void add(Concern concern, TrainingPlan of) {
     switch (concern) {
       case WEIGHTS -> clauses.add(new Clause.UnverifiedWeights());
-      case SETTINGS ->
-          clauses.add(
-              of.hasDifferentialPrivacy()
-                  ? new Clause.UnusualNetwork(asked.timingRisks(of))
-                  : new Clause.UnusualSettings(asked.changedSettings(of), Recipe.risks(of)));
+      case SETTINGS -> {
+        List<RunConsent.Change> changes = asked.changedSettings(of);
+        if (!changes.isEmpty() || asked.timingRisks(of).isEmpty()) {
+          clauses.add(new Clause.UnusualSettings(changes, Recipe.risks(of)));
+        }
+        if (!asked.timingRisks(of).isEmpty()) {
+          clauses.add(new Clause.UnusualNetwork(asked.timingRisks(of)));
+        }
+      }
       case FRESH_START, BURST, RECOUNT -> clauses.add(new Clause.Repetition(concern));
       case NO_NOISE, BUDGET -> {} // each has a question of its own
     }
@@ -257,7 +260,11 @@ public final class ConsentForm {
   }
 
   private ConsentState answerRun(ConsentState state, boolean yes) {
-    return state.with(state.runs().withQuestionOf(asked, run).withAnswer(run, yes));
+    RunConsent runs = state.runs().withQuestionOf(asked, run);
+    if (yes && !concerns.contains(Concern.SETTINGS)) {
+      runs = runs.withUnseenSettings(run);
+    }
+    return state.with(runs.withAnswer(run, yes));
   }
 
   /** Stores the answer to a clause that outlasts the run. */

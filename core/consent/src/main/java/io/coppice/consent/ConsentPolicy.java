@@ -45,9 +45,6 @@ public final class ConsentPolicy {
 
   private static final Logger LOG = LoggerFactory.getLogger(ConsentPolicy.class);
 
-  /** The copy of the {@link PartnerList} that has answered last. */
-  private static final String TAKEN_LIST = "partners-taken.json";
-
   private final ConsentStore store;
   private final VerifiedLinks links;
   private final Notifier say;
@@ -310,7 +307,8 @@ public final class ConsentPolicy {
         ConsentRules.checksTiming(run, state.terms()) && state.terms().hasData()
             ? RunFacts.Start.of(ancestry(log, run, state))
             : new RunFacts.Start(
-                Optional.empty(),
+                run.continuesFrom()
+                    .flatMap(from -> TrainingPlans.find(log, Optional.of(from.getRun()))),
                 Optional.empty(),
                 operatorSeries(log, run),
                 RunFacts.Ancestry.UNVERIFIED);
@@ -356,10 +354,13 @@ public final class ConsentPolicy {
   public Optional<String> take(PartnerList list) {
     PartnerHome home = home().orElseThrow();
     Partner self = home.self();
-    if (!home.readJson(TAKEN_LIST, PartnerList.class, "the list answers again")
+    if (!home.readJson(
+            PartnerFiles.TAKEN_LIST,
+            PartnerList.class,
+            "the list answers again, and may undo your later answers")
         .equals(Optional.of(list))) {
       change(state -> list.applyTo(state, self, home.leastQuorum()));
-      home.writeJson(TAKEN_LIST, list);
+      home.writeJson(PartnerFiles.TAKEN_LIST, list);
     }
     return list.obstacle(self, home.sets());
   }

@@ -1,6 +1,5 @@
 package io.coppice.consent;
 
-import io.coppice.planner.Recipe;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.schemas.ContentDigest;
@@ -14,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -54,8 +54,8 @@ public record RunConsent(Map<String, Entry> entries) {
     /** The owner requires differential privacy, and the run has none. */
     NO_NOISE,
     /**
-     * The run deviates from the default training settings (see {@link Recipe}), or has {@link
-     * TimingRisks}.
+     * The run has settings that the first consent does not cover (see {@link Recipe}), or has
+     * {@link TimingRisks}.
      */
     SETTINGS,
     /** The run starts from unverified weights, which could be crafted to expose samples. */
@@ -106,8 +106,7 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param preprocessing the id of the run's preprocessing, used to recognise runs of the same
    *     model
    * @param concerns all concerns found; the owner's {@link Terms} decide which of them need consent
-   * @param deviations the run's non-default settings, from {@link Recipe#deviations}; empty with
-   *     differential privacy
+   * @param deviations the run's settings that need consent, from {@link Recipe#deviations}
    * @param timingRisks the keys of the settings that {@link TimingRisks} reports; empty without
    *     differential privacy
    * @param neededLimit the epsilon that the owner must allow, for {@link Concern#BUDGET}
@@ -131,6 +130,13 @@ public record RunConsent(Map<String, Entry> entries) {
     Entry with(Answer other) {
       return new Entry(
           other, run, kind, day, preprocessing, concerns, deviations, timingRisks, neededLimit);
+    }
+
+    Entry without(Concern concern) {
+      Set<Concern> left = new TreeSet<>(concerns);
+      left.remove(concern);
+      return new Entry(
+          answer, run, kind, day, preprocessing, left, deviations, timingRisks, neededLimit);
     }
 
     boolean isAllowed() {
@@ -172,8 +178,11 @@ public record RunConsent(Map<String, Entry> entries) {
                 other ->
                     other.isAllowed() && other.kind != Kind.NOISY && other.kind != Kind.ANNOUNCED)
             .toList();
-    Map<String, String> deviations = Recipe.deviations(run);
-    Set<Concern> concerns = concerns(run, facts, deviations, allowed);
+    Map<String, String> deviations = others.deviations(run, facts.start());
+    Set<Concern> concerns = concerns(run, facts, allowed);
+    if (!others.covers(run, deviations)) {
+      concerns.add(Concern.SETTINGS);
+    }
     // Consent to a statistics run also covers the one training run that follows it, unless the
     // owner then refused to raise the privacy budget for the statistics.
     boolean followsStatistics =
@@ -186,7 +195,9 @@ public record RunConsent(Map<String, Entry> entries) {
                     entry -> entry.answer == Answer.NO && entry.run.equals(allowed.getLast().run));
     if (followsStatistics) {
       concerns.remove(Concern.FRESH_START);
-      concerns.removeAll(allowed.getLast().concerns);
+      allowed.getLast().concerns.stream()
+          .filter(concern -> concern != Concern.SETTINGS) // the training has its own
+          .forEach(concerns::remove);
     }
     others
         .announcementOf(run)
@@ -233,19 +244,41 @@ public record RunConsent(Map<String, Entry> entries) {
     return Digests.hex(ContentDigest.ofValues("Announcement", training.id(), members));
   }
 
-  private static Set<Concern> concerns(
-      TrainingPlan run, RunFacts.Data facts, Map<String, String> deviations, List<Entry> allowed) {
+  /** A run's deviations, without those that it inherits from an allowed run without noise. */
+  private Map<String, String> deviations(TrainingPlan run, RunFacts.Start start) {
+    return start
+        .earlier()
+        .filter(earlier -> !earlier.hasDifferentialPrivacy() && allows(earlier))
+        .map(earlier -> Recipe.deviations(run, earlier, entry(earlier).orElseThrow().deviations))
+        .orElseGet(() -> Recipe.deviations(run));
+  }
+
+  /**
+   * Whether a run's deviations need no question. A retraining may keep those to which the owner has
+   * said yes, but not those that only trust in the operator has let through. A yes with noise does
+   * not count without it, nor the other way round.
+   */
+  private boolean covers(TrainingPlan run, Map<String, String> deviations) {
+    if (deviations.isEmpty()) {
+      return true;
+    }
+    List<Entry> earlier =
+        entries.values().stream()
+            .filter(entry -> entry.isAllowed() && entry.kind != Kind.STATISTICS)
+            .filter(entry -> (entry.kind == Kind.NOISY) == run.hasDifferentialPrivacy())
+            .filter(entry -> entry.deviations.entrySet().containsAll(deviations.entrySet()))
+            .toList();
+    return run.continuesFrom().isPresent()
+        && earlier.stream().anyMatch(entry -> entry.kind != Kind.ANNOUNCED)
+        && earlier.stream()
+            .anyMatch(
+                entry -> entry.answer == Answer.YES && entry.concerns.contains(Concern.SETTINGS));
+  }
+
+  private static Set<Concern> concerns(TrainingPlan run, RunFacts.Data facts, List<Entry> allowed) {
     Kind kind = Kind.of(run);
     String preprocessing = PreprocessingConsent.id(run);
     Set<Concern> concerns = EnumSet.of(Concern.NO_NOISE);
-    boolean isAgreedRecipe =
-        kind == Kind.CONTINUED
-            && allowed.stream()
-                .anyMatch(
-                    earlier -> earlier.deviations.entrySet().containsAll(deviations.entrySet()));
-    if (!deviations.isEmpty() && !isAgreedRecipe) {
-      concerns.add(Concern.SETTINGS);
-    }
     if (kind == Kind.FRESH) {
       if (!KnownNetwork.hasPublicStart(run.definition())) {
         concerns.add(Concern.WEIGHTS);
@@ -271,8 +304,8 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * Notes the question about the network of a run with differential privacy, or drops one that no
-   * longer applies.
+   * Notes the question about the network and settings of a run with differential privacy, or drops
+   * one that no longer applies.
    *
    * @param isChecked whether a new question may be raised; an existing answer is kept either way
    */
@@ -284,7 +317,8 @@ public record RunConsent(Map<String, Entry> entries) {
     RunFacts.Ancestry ancestry = facts.start().ancestry();
     List<String> settings = TimingRisks.settings(run, ancestry == RunFacts.Ancestry.AGREED);
     Set<Concern> concerns = EnumSet.noneOf(Concern.class);
-    if (!settings.isEmpty()) {
+    Map<String, String> deviations = Recipe.deviations(run);
+    if (!settings.isEmpty() || !covers(run, deviations)) {
       concerns.add(Concern.SETTINGS);
     }
     if (ancestry == RunFacts.Ancestry.UNVERIFIED
@@ -292,7 +326,7 @@ public record RunConsent(Map<String, Entry> entries) {
         && !KnownNetwork.hasPublicStart(run.definition())) {
       concerns.add(Concern.WEIGHTS);
     }
-    Entry entry = question(run, facts.today(), concerns, Map.of(), settings, Optional.empty());
+    Entry entry = question(run, facts.today(), concerns, deviations, settings, Optional.empty());
     String key = run.digest() + FIRST;
     return isChecked && !entry.open(terms).isEmpty() ? with(key, entry) : without(key);
   }
@@ -304,17 +338,28 @@ public record RunConsent(Map<String, Entry> entries) {
    * @param isRepeat whether an earlier run has counted the same samples outside the privacy budget
    */
   RunConsent considerHistograms(TrainingPlan run, Terms terms, boolean isRepeat, LocalDate today) {
-    if (firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN).isPresent()) {
+    Set<Concern> concerns = EnumSet.noneOf(Concern.class);
+    if (terms.requiresNoise() || isRepeat) {
+      concerns.add(terms.requiresNoise() ? Concern.NO_NOISE : Concern.RECOUNT);
+    }
+    Optional<Entry> answered = firstAnswer(run).filter(entry -> entry.answer != Answer.OPEN);
+    // A yes to the settings alone covers neither an exception from the noise, nor a repeat.
+    boolean isOutgrown =
+        !concerns.isEmpty()
+            && answered
+                .filter(
+                    entry -> entry.isAllowed() && entry.concerns.equals(Set.of(Concern.SETTINGS)))
+                .isPresent();
+    if (answered.isPresent() && !isOutgrown) {
       return this;
     }
+    Map<String, String> deviations = Recipe.deviations(run);
+    if (!deviations.isEmpty()) {
+      concerns.add(Concern.SETTINGS);
+    }
+    Entry entry = question(run, today, concerns, deviations, List.of(), Optional.empty());
     String key = run.digest() + FIRST;
-    Set<Concern> concerns =
-        terms.requiresNoise()
-            ? Set.of(Concern.NO_NOISE)
-            : isRepeat ? Set.of(Concern.RECOUNT) : Set.of();
-    return concerns.isEmpty()
-        ? without(key)
-        : with(key, question(run, today, concerns, Map.of(), List.of(), Optional.empty()));
+    return entry.open(terms).isEmpty() ? without(key) : with(key, entry);
   }
 
   boolean awaitsFirstAnswer(TrainingPlan run, Terms terms) {
@@ -365,21 +410,18 @@ public record RunConsent(Map<String, Entry> entries) {
   }
 
   /**
-   * A setting of a run without differential privacy that is not the default.
+   * A setting that the owner's first consent does not cover.
    *
    * @param meaning what the setting is, in a few words
-   * @param before the value in the run that this one follows, or else the default
+   * @param before the value in the run that this one follows, or else the covered values
    */
   public record Change(String key, String meaning, String before, String now) {}
 
-  /** Returns the non-default settings of a run without differential privacy. */
+  /** Returns the settings of a run that the owner's first consent does not cover. */
   List<Change> changedSettings(TrainingPlan run) {
-    if (run.hasDifferentialPrivacy()) {
-      return List.of();
-    }
     Map<String, String> agreed =
         entries.values().stream()
-            .filter(Entry::isAllowed)
+            .filter(entry -> entry.isAllowed() && covers(run, entry.deviations))
             .filter(
                 entry ->
                     run.continuesFrom().filter(from -> from.getRun().equals(entry.run)).isPresent())
@@ -465,6 +507,14 @@ public record RunConsent(Map<String, Entry> entries) {
         // Consent alone does not settle a budget question; the owner must raise the limit.
         .filter(entry -> !agrees || !entry.concerns.contains(Concern.BUDGET))
         .map(entry -> with(key(run), entry.with(agrees ? Answer.YES : Answer.NO)))
+        .orElse(this);
+  }
+
+  /** Drops the concern about settings that the owner was not shown, so that no yes covers them. */
+  RunConsent withUnseenSettings(TrainingPlan run) {
+    return entry(run)
+        .filter(entry -> !entry.isAllowed())
+        .map(entry -> with(key(run), entry.without(Concern.SETTINGS)))
         .orElse(this);
   }
 

@@ -3,7 +3,6 @@ package io.coppice.consent;
 import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
-import io.coppice.engine.nn.Architecture;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
 import java.util.ArrayList;
@@ -74,7 +73,7 @@ final class TimingRisks {
       keys.add("model.network");
     }
     Integer width = run.definition().getArchitecture().getWidth();
-    if (width != null && width > Architecture.TABULAR_WIDTH) {
+    if (width != null && width > RecipeLimits.WIDTH) {
       keys.add("model.width");
     }
     if (!spec.columns().stream().allMatch(TimingRisks::isUsual)) {

@@ -23,7 +23,9 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.LocalDate;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -43,6 +45,7 @@ final class Clinic {
   LocalDate today = LocalDate.of(2030, 1, 1);
 
   final Path table;
+  private final Map<String, TrainingPlan> defined = new HashMap<>();
 
   /** The first run fixes the preprocessing, as the operator's file would. */
   private final Dataset known;
@@ -117,7 +120,8 @@ final class Clinic {
   }
 
   TrainingPlan define(String id, TrainingRun run) {
-    return TrainingPlan.of(TrainingRun.newBuilder(run).setRunId(id).build(), 0);
+    defined.put(id, TrainingPlan.of(TrainingRun.newBuilder(run).setRunId(id).build(), 0));
+    return defined.get(id);
   }
 
   static Overrides given(String... settings) {
@@ -155,7 +159,7 @@ final class Clinic {
 
   private RunFacts.Start start(TrainingPlan run) {
     return new RunFacts.Start(
-        Optional.of(run),
+        run.continuesFrom().map(from -> defined.getOrDefault(from.getRun(), run)),
         Optional.empty(),
         operatorSeries,
         run.continuesFrom().isPresent() ? ancestry : RunFacts.Ancestry.UNVERIFIED);

@@ -46,6 +46,7 @@ class ConsentSimulationTest {
   private static final int STEPS = 200;
   private static final int ROUNDS = 4;
   private static final double LIMIT = 8;
+  private static final String NEW_POLICY = "lottery";
   private static final List<String> OTHERS = List.of("b", "c", "d", "e");
   private static final List<ByteBuffer> KEYS =
       Stream.generate(() -> Signatures.encode(Signatures.newKeyPair().getPublic()))
@@ -72,6 +73,7 @@ class ConsentSimulationTest {
     assertThat(reached)
         .contains(
             "noisy sum",
+            "new policy with noise",
             "outage",
             "KEYS",
             "exact sum",
@@ -293,6 +295,9 @@ class ConsentSimulationTest {
       } else if (random.nextBoolean()) {
         run.getPrivacy().setQuorum(partners.size());
       }
+      if (random.nextInt(5) == 0) {
+        run.getPruning().setPolicy(NEW_POLICY);
+      }
       disk.runs.put(run.getRunId(), new Run(TrainingPlan.of(run, 0), random.nextInt(), 0));
       joined.remove(run.getRunId());
     }
@@ -312,6 +317,10 @@ class ConsentSimulationTest {
         return;
       }
       assertThat(state.isWithdrawn()).as("an update without consent").isFalse();
+      if (run.definition().getPruning().getPolicy().equals(NEW_POLICY)) {
+        assertThat(approved).as("a policy that no list exempts").contains(run.digest());
+        reached.add(run.hasDifferentialPrivacy() ? "new policy with noise" : "new policy");
+      }
       if (run.hasNoiselessQuorum()) {
         assertThat(run.leastPartners(1))
             .as("the quorum")

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.model.Weights;
-import io.coppice.planner.Recipe;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.TrainingPlan;
@@ -315,5 +314,92 @@ class RunConsentTest {
     assertThat(question(next)).containsExactly(SETTINGS);
     clinic.ancestry = RunFacts.Ancestry.AGREED;
     assertThat(question(next)).isEmpty();
+  }
+
+  @Test
+  void aSeriesKeepsWhatItsFirstRunWasAllowed() {
+    clinic.home.rememberNoise(false);
+    TrainingPlan first = clinic.run("first", "training.batch=36");
+    assertThat(question(first)).containsExactly(SETTINGS);
+    agree(first);
+    // A version with other limits has stored this entry, in which the batch is no deviation.
+    clinic.home.write(
+        PartnerFiles.RUNS,
+        String.join("\n", clinic.home.lines(PartnerFiles.RUNS))
+            .replace("\"training.batch\" : \"36\"", ""));
+
+    TrainingPlan second = clinic.next("second", first);
+    assertThat(question(second)).isEmpty();
+    clinic.today = clinic.today.plusMonths(1);
+    assertThat(question(clinic.next("third", second))).isEmpty();
+    assertThat(question(clinic.next("other", second, "training.batch=37"))).contains(SETTINGS);
+  }
+
+  @ParameterizedTest(name = "the owner has made an exception from the noise: {0}")
+  @ValueSource(booleans = {false, true})
+  void settingsThatOnlyTrustHasLetThroughAreNotInherited(boolean requiresNoise) {
+    clinic.home.rememberNoise(requiresNoise);
+    clinic.home.rememberTrust(true);
+    TrainingPlan first = clinic.run("first", "training.batch=5000");
+    assertThat(question(first)).doesNotContain(SETTINGS);
+    agree(first);
+    TrainingPlan second = clinic.next("second", first);
+    assertThat(question(second)).doesNotContain(SETTINGS);
+    agree(second);
+
+    clinic.home.rememberTrust(false);
+    assertThat(question(clinic.next("third", second))).contains(SETTINGS);
+  }
+
+  @Test
+  void neitherAreThoseOfARunThatTheOwnerHasNotAllowed() {
+    clinic.home.rememberNoise(false);
+    TrainingPlan unseen = clinic.run("unseen", "training.batch=5000");
+    assertThat(question(clinic.next("second", unseen))).containsExactly(SETTINGS);
+    assertThat(question(unseen)).containsExactly(SETTINGS);
+    clinic.answer(unseen, false);
+    assertThat(question(clinic.next("third", unseen))).containsExactly(SETTINGS);
+  }
+
+  private TrainingPlan withNewPolicy(TrainingPlan run) {
+    TrainingRun changed = TrainingRun.newBuilder(run.definition()).build();
+    changed.getPruning().setPolicy("lottery");
+    return clinic.define(run.id(), changed);
+  }
+
+  @Test
+  void aNewPolicyNeedsAYesEvenWithNoiseWhichCoversItsSeriesOnlyWithNoise() {
+    clinic.home.rememberNoise(false);
+    TrainingPlan planned = clinic.run("first", NOISE);
+    TrainingPlan first = withNewPolicy(planned);
+    assertThat(question(first)).containsExactly(SETTINGS);
+    assertThat(clinic.form(first).clauses())
+        .singleElement()
+        .isInstanceOfSatisfying(
+            Clause.UnusualSettings.class,
+            clause -> {
+              assertThat(clause.changes())
+                  .extracting(RunConsent.Change::now)
+                  .containsExactly("lottery");
+              assertThat(clause.risks()).containsExactly(Recipe.Risk.UNASSESSED);
+            });
+    agree(first);
+    assertThat(question(withNewPolicy(clinic.next("second", planned, NOISE)))).isEmpty();
+
+    TrainingPlan plain = clinic.run("plain");
+    assertThat(question(plain)).isEmpty();
+    assertThat(question(withNewPolicy(clinic.next("after", plain)))).containsExactly(SETTINGS);
+  }
+
+  @Test
+  void aYesToSomethingNewInHistogramsCoversNeitherTheTrainingNorAnException() {
+    clinic.home.rememberNoise(false);
+    TrainingPlan counts = withNewPolicy(clinic.histograms("counts"));
+    assertThat(question(counts)).containsExactly(SETTINGS);
+    agree(counts);
+    assertThat(question(clinic.run("first", "training.batch=5000"))).containsExactly(SETTINGS);
+
+    clinic.home.rememberNoise(true);
+    assertThat(question(counts)).contains(NO_NOISE);
   }
 }

@@ -18,15 +18,12 @@ import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
-import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.policy.Probing;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -102,22 +99,6 @@ final class PolicyChoice {
     return TrainingPlan.dataKind(run) == DataKind.IMAGES
         ? network.layout().prunableSize() > MANY_WEIGHTS
         : network.classes() <= FEW_CLASSES;
-  }
-
-  /** The policies and their settings that a data owner need not approve for this kind of run. */
-  static List<Choice<?>> usual(TrainingPlan run) {
-    TrainingRun definition = run.definition();
-    List<Choice<?>> usual = new ArrayList<>();
-    usual.add(new Choice<>(POLICY, RunDefinition.NO_PRUNING, ""));
-    if (run.algorithm().solvesHead()) {
-      usual.add(new Choice<>(POLICY, Surgeon.NAME, ""));
-    } else if (run.continuesFrom().isEmpty() && run.hasLayers()) {
-      usual.add(new Choice<>(POLICY, UnitPruning.NAME, "")); // any size limit may lead to it
-    }
-    if (MaskPolicy.removes(definition, Removal.UNITS) && isCutAtOnce(definition)) {
-      usual.add(AT_ONCE);
-    }
-    return usual;
   }
 
   /**

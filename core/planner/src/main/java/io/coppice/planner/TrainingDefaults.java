@@ -21,26 +21,19 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
-import io.coppice.planner.Recipe.Risk;
-import io.coppice.planner.Recipe.Usual;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
-import io.coppice.schemas.LocalTraining;
 import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -66,10 +59,6 @@ public final class TrainingDefaults {
   private static final int SHORT_RUN = 30;
   static final int DEFAULT_ROUNDS = 50;
   private static final double LARGEST_DECAY = 0.03;
-
-  /** Owners who accept LeNet-5 are not asked about these networks. */
-  private static final Set<String> SMALLER_THAN_LENET =
-      Set.of(Architecture.TINY, Architecture.MEDIUM);
 
   /** The longest side, in pixels, of images that suit the tiny network. */
   private static final int SMALL_IMAGE = 32;
@@ -310,79 +299,6 @@ public final class TrainingDefaults {
       return Architecture.CONV1D;
     }
     return isTable ? Architecture.TABULAR : fitsLenet(channels, height, width) ? "lenet5" : "mlp";
-  }
-
-  /**
-   * The values of a setting that could be defaults for this kind of data, so that a data owner need
-   * not approve them. The defaults for all data sizes count, because an owner does not know how
-   * many rows the others have.
-   */
-  static Usual usual(TrainingPlan run, Setting<?> setting) {
-    TrainingRun definition = run.definition();
-    Usual fallback = Usual.byDefault(setting, definition);
-    boolean areImages = run.dataKind() == DataKind.IMAGES;
-    if (setting.equals(ROUNDS)) { // the operator could end a longer run early anyway
-      return Usual.atMost(
-          areImages || suitsLongRounds(definition) ? Settings.DEFAULT_ROUNDS : DEFAULT_ROUNDS,
-          definition.getRounds());
-    }
-    if (suitsLongRounds(definition) && setting.equals(LOCAL_STEPS)) {
-      return new Usual(
-          String.valueOf(stepsPerRound(definition)),
-          hasDefaultSteps(definition) || fallback.isMet());
-    }
-    LocalTraining training = definition.getTraining();
-    List<Integer> input = definition.getArchitecture().getInputShape();
-    String network = definition.getArchitecture().getNetwork();
-    boolean isTable = run.dataKind() == DataKind.TABLE;
-    // The MLP is the default only for images too small for LeNet-5. A malicious run could resize
-    // photos to a thin strip to pass it off as the default.
-    boolean isStrip =
-        areImages && network.equals("mlp") && Math.max(input.get(1), input.get(2)) > SMALL_IMAGE;
-    String usualNetwork =
-        isStrip ? "lenet5" : network(isTable, input.get(0), input.get(1), input.get(2));
-    int steps = training.getLocalSteps();
-    int mostSteps = MAX_STEPS_PER_EPOCH * (isTable ? 2 : 1);
-    Map<Setting<?>, Usual> chosen =
-        Map.of(
-            BATCH,
-            Usual.oneOf(BATCH_SIZES.values(), training.getBatchSize()),
-            LOCAL_STEPS,
-            new Usual(MIN_STEPS + " to " + mostSteps, steps >= MIN_STEPS && steps <= mostSteps),
-            WEIGHT_DECAY,
-            isTable
-                ? Usual.atMost(LARGEST_DECAY, training.getWeightDecay())
-                : new Usual("0", training.getWeightDecay() <= 0),
-            NETWORK,
-            Usual.oneOf(
-                usualNetwork.equals(Architecture.CONV1D)
-                    ? List.of(usualNetwork, "mlp")
-                    : List.of(usualNetwork),
-                SMALLER_THAN_LENET.contains(network) ? "lenet5" : network));
-    Usual own = chosen.getOrDefault(setting, fallback);
-    // Large sets of images keep the general defaults.
-    return areImages ? own.or(fallback) : own;
-  }
-
-  /** The risks of a run's batch, steps and rounds, if they lie outside all defaults. */
-  static List<Risk> risks(TrainingPlan run) {
-    TrainingRun definition = run.definition();
-    int steps = definition.getTraining().getLocalSteps();
-    boolean hasOtherSteps = !usual(run, LOCAL_STEPS).isMet();
-    boolean areImages = run.dataKind() == DataKind.IMAGES;
-    int fewestSteps = areImages ? Defaults.of(LOCAL_STEPS, definition) : MIN_STEPS;
-    int mostRounds = areImages ? Settings.DEFAULT_ROUNDS : DEFAULT_ROUNDS;
-    List<Risk> risks = new ArrayList<>();
-    if (definition.getTraining().getBatchSize() > BATCH_SIZES.lastEntry().getValue()) {
-      risks.add(Risk.LARGE_BATCH);
-    }
-    if (hasOtherSteps && steps < fewestSteps) {
-      risks.add(Risk.FEW_STEPS);
-    }
-    if ((hasOtherSteps && steps > fewestSteps) || definition.getRounds() > mostRounds) {
-      risks.add(Risk.LONG_TRAINING);
-    }
-    return risks;
   }
 
   /**

@@ -103,7 +103,6 @@ class DensityDefaultsTest {
     double next = run.definition().getPruning().getTargetDensity() + 0.01;
 
     assertThat(RunCosts.most(run).keeper().total()).isBetween(2.6e6, 2.75e6);
-    assertThat(Recipe.deviations(run)).containsOnlyKeys("pruning.policy", "pruning.density");
     assertThatThrownBy(() -> plan("rounds=8 max-traffic=3MB pruning.density=" + next))
         .hasMessageContaining("smallest limit");
   }

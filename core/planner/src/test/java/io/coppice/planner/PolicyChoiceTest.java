@@ -128,13 +128,6 @@ class PolicyChoiceTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"table, max-macs=500", "series, max-macs=8k", "images, max-macs=150k", "images, ''"})
-  void neitherASizeLimitNorItsAbsenceNeedsConsent(String kind, String limit) {
-    TrainingPlan run = TrainingPlan.of(plan(kind, PRIVATE + " " + limit).definition(), 0);
-    assertThat(Recipe.deviations(run)).isEmpty();
-  }
-
-  @ParameterizedTest
   @ValueSource(strings = {OPEN, PRIVATE, NOISY})
   void anUnprunedRunIsToldWhatADensitySaves(String mode) {
     String settings = mode + " model.network=mlp";

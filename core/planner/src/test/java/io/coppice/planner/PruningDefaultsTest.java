@@ -90,12 +90,10 @@ class PruningDefaultsTest {
   }
 
   @Test
-  void longRoundsNeedNoConsentAndLastThroughASeries() {
+  void longRoundsLastThroughASeries() {
     TrainingPlan first = TrainingPlan.of(draft(CONVOLUTIONAL).complete().build(), 0);
     TrainingRun second = next(first, Mask.full(first.layout()), "");
 
-    assertThat(Recipe.deviations(first)).isEmpty();
-    assertThat(Recipe.deviations(TrainingPlan.of(second, 0))).isEmpty();
     assertThat(second.getRounds()).isEqualTo(8);
     assertThat(second.getTraining().getLocalSteps()).isEqualTo(100);
     assertThat(next(first, Mask.full(first.layout()), "rounds=20").getTraining().getLocalSteps())
@@ -108,7 +106,6 @@ class PruningDefaultsTest {
     TrainingPlan run = TrainingPlan.of(given.complete().build(), 0);
 
     assertThat(explanation(given)).contains("2,000 steps in all", "reveals more");
-    assertThat(Recipe.deviations(run)).containsOnlyKeys("training.local-steps");
     assertThat(next(run, Mask.full(run.layout()), "").getTraining().getLocalSteps()).isEqualTo(100);
   }
 

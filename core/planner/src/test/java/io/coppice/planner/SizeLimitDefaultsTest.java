@@ -247,12 +247,11 @@ class SizeLimitDefaultsTest {
     "model.network=lenet5 max-size=1MB, lenet5, none",
     "model.network=lenet5 max-size=50kB, lenet5, units"
   })
-  void aNetworkThatFitsStaysDenseAndNobodyIsAsked(String settings, String network, String policy) {
+  void aNetworkThatFitsStaysDense(String settings, String network, String policy) {
     TrainingPlan run = define(settings + " rounds=50");
 
     assertThat(run.architecture().network()).isEqualTo(network);
     assertThat(run.definition().getPruning().getPolicy()).isEqualTo(policy);
-    assertThat(Recipe.deviations(run)).isEmpty();
   }
 
   @ParameterizedTest
@@ -263,18 +262,6 @@ class SizeLimitDefaultsTest {
   })
   void noiseAndPruningKeepTheUsualNetworkIfItFits(String settings, String network) {
     assertThat(define(settings).architecture().network()).isEqualTo(network);
-  }
-
-  @Test
-  void ownersAreAskedAboutAShareThatThePlannerWouldNotChoose() {
-    TrainingPlan run = define("rounds=50");
-    assertThat(Recipe.deviations(run)).isEmpty();
-
-    TrainingRun changed = run.definition();
-    changed.getPruning().setTargetCost(0.9);
-    run = TrainingPlan.of(changed, 0);
-
-    assertThat(Recipe.deviations(run)).containsOnlyKeys("pruning.share");
   }
 
   @Test

@@ -2,8 +2,9 @@ package io.coppice.partner;
 
 import io.coppice.common.Shell;
 import io.coppice.consent.Clause;
+import io.coppice.consent.PartnerFiles;
+import io.coppice.consent.Recipe;
 import io.coppice.consent.RunConsent;
-import io.coppice.planner.Recipe;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
@@ -123,9 +124,9 @@ record RunStartText(Question.RunStart start, PrintWriter out) {
         * Each checks a part of the sums for you. With the operator, one can make you accept a wrong part.
           An audit finds that, but it cannot find a keeper that decrypts falsely.
         * With noise, a sum may lack partners. Comparing such sums can reveal averages of your data.
-        A yes holds for all runs with these keepers. To take it back, change RELY to DISTRUST in sets.json.
+        A yes holds for all runs with these keepers. To take it back, change RELY to DISTRUST in %s.
         """
-        .formatted(names(clause.keepers()));
+        .formatted(names(clause.keepers()), PartnerFiles.SETS);
   }
 
   private String text(Clause.UnusualSettings clause) {
@@ -152,13 +153,16 @@ record RunStartText(Question.RunStart start, PrintWriter out) {
       lines.add("As in the earlier run, it also has %s.".formatted(names(kept)));
     }
     clause.risks().forEach(risk -> lines.add(risk(risk)));
+    boolean isUnassessed = clause.risks().equals(List.of(Recipe.Risk.UNASSESSED));
     return (clause.risks().isEmpty()
                 ? """
             The training has unusual settings. That can change how much the sums reveal, though no known attack needs these.
             %sAccept them if the operator can say why they are needed. \
             """
-                : """
-            The sums reveal more of your data than usual, because of the training's settings.
+                : "The sums "
+                    + (isUnassessed ? "may reveal" : "reveal")
+                    + """
+             more of your data than usual, because of the training's settings.
             %sAccept them only if you would trust the operator with that. \
             """)
             .formatted(bullets(lines))
@@ -173,6 +177,8 @@ record RunStartText(Question.RunStart start, PrintWriter out) {
       case LONG_TRAINING ->
           "Longer training reveals more about which %s were used.".formatted(samples());
       case FINE_BINS -> "Finer bins reveal sums over smaller groups of people.";
+      case UNASSESSED ->
+          "The run uses something that is newer than your consent, so Coppice cannot say what its sums reveal.";
       case MOMENTUM -> "More momentum reveals more about which %s were used.".formatted(samples());
     };
   }

@@ -1,9 +1,9 @@
 package io.coppice.partner;
 
 import io.coppice.common.Figures;
+import io.coppice.consent.Recipe;
 import io.coppice.data.DataKind;
 import io.coppice.data.Notation;
-import io.coppice.planner.Recipe;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import java.io.BufferedReader;

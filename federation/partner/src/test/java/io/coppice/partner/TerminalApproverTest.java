@@ -3,8 +3,8 @@ package io.coppice.partner;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.consent.Clause;
+import io.coppice.consent.Recipe;
 import io.coppice.data.DataKind;
-import io.coppice.planner.Recipe;
 import io.coppice.testing.Await;
 import java.io.PipedReader;
 import java.io.PipedWriter;

@@ -6,7 +6,6 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.Purpose;
-import io.coppice.planner.Recipe;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.Contributor;
@@ -128,17 +127,6 @@ class ValidationCurveTest {
 
     assertThat(curve.near(49).orElseThrow().error()).isEqualTo(1.5);
     assertThat(curve.after(5)).isEmpty();
-  }
-
-  @Test
-  void ownersAreAskedAboutAWiderNetworkAndAboutProbes() {
-    String steps = "training.local-steps=20";
-    assertThat(Recipe.deviations(table(steps))).isEmpty();
-    assertThat(Recipe.deviations(table(steps, "model.width=8"))).isEmpty();
-    assertThat(Recipe.deviations(table(steps, "pruning.policy=units"))).isEmpty();
-    assertThat(Recipe.deviations(table(steps, "model.width=65"))).containsOnlyKeys("model.width");
-    assertThat(Recipe.deviations(table(steps, "pruning.policy=probe")))
-        .containsKey("pruning.policy");
   }
 
   @Test
