@@ -1,5 +1,6 @@
 package io.coppice.keeper;
 
+import io.coppice.consent.PartnerFiles;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.RefusedRun;
@@ -52,7 +53,7 @@ public final class KeeperService extends RunService {
       LOG.error("run {} names keeper {} with another key", run.id(), identity.name());
       return List.of();
     }
-    Path file = directory.resolve(run.id() + ".keys");
+    Path file = directory.resolve(run.id() + PartnerFiles.KEYS_SUFFIX);
     if (!Files.exists(file) && wasFinished(run)) {
       return List.of();
     }
