@@ -18,6 +18,7 @@ import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.Partner;
+import java.nio.ByteBuffer;
 import java.time.LocalDate;
 import java.time.ZoneId;
 import java.util.HashMap;
@@ -191,6 +192,9 @@ public final class ConsentPolicy {
       IntSupplier cohort)
       throws InterruptedException {
     ConsentState before = state();
+    if (run.hasDifferentialPrivacy() && before.terms().owner().isPresent()) {
+      store.checkBudgetExists(() -> hasJoinedWithNoise(log));
+    }
     Optional<TrainingPlan> statistics = statistics(log, run, before);
     Set<String> ended = run.hasDifferentialPrivacy() ? endedRuns(log) : Set.of();
     boolean areNew =
@@ -459,6 +463,16 @@ public final class ConsentPolicy {
     return KnownNetwork.hasPublicStart(oldest.definition())
         ? RunFacts.Ancestry.PUBLIC
         : RunFacts.Ancestry.UNVERIFIED;
+  }
+
+  /** An agent reserves a run's privacy budget before it joins, so the log shows a lost budget. */
+  private boolean hasJoinedWithNoise(EventLog log) {
+    ByteBuffer key = home().orElseThrow().self().getPublicKey();
+    return log
+        .states(log.runs().stream().filter(run -> run.hasDifferentialPrivacy()).toList())
+        .stream()
+        .flatMap(state -> state.agents().values().stream())
+        .anyMatch(agent -> agent.getPublicKey().equals(key));
   }
 
   private Set<String> endedRuns(EventLog log) {

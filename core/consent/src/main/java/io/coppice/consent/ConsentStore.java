@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -125,10 +126,19 @@ record ConsentStore(Supplier<Terms> terms, Optional<PartnerHome> home) {
    * @throws UserError if it cannot be read
    */
   PrivacyBudget budget() {
-    if (budgetFile().filter(Files::notExists).isPresent() && hasPeople()) {
+    checkBudgetExists(this::hasPeople);
+    return budgetFile().map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
+  }
+
+  /**
+   * Refuses to count a lost budget as a fresh one.
+   *
+   * @param hasSpent is asked only if the file is missing
+   */
+  void checkBudgetExists(BooleanSupplier hasSpent) {
+    if (budgetFile().filter(Files::notExists).isPresent() && hasSpent.getAsBoolean()) {
       throw lostBudget(budgetFile().get(), "is missing");
     }
-    return budgetFile().map(file -> read(file, PrivacyBudget::parse)).orElse(PrivacyBudget.UNUSED);
   }
 
   private boolean hasPeople() {

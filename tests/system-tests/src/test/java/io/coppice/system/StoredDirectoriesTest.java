@@ -6,6 +6,7 @@ import io.coppice.console.CommandRun;
 import io.coppice.relay.Coalition;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -80,7 +81,12 @@ class StoredDirectoriesTest extends CoalitionStory {
       assertThat(modelAt(north, "series/month-1")).startsWith("month-3");
       assertThat(modelAt(north, "current")).startsWith("noisy");
 
+      joins.get(west).kill();
+      Files.delete(homeOf(west).file("budget.txt"));
+      Command restarted = west.start("join", "--data=data", way);
+      restarted.detach();
       theUnusedInvitationWorks(way);
+      restarted.await("budget.txt is missing, so nobody knows what is spent");
     }
   }
 
