@@ -44,7 +44,7 @@ class VerifiedModelsTest {
     try (BundleEvidence evidence = BundleEvidence.open(bundle)) {
       run = TrainingPlans.require(evidence.runs().getFirst());
       log = new MemoryEvidence(evidence, run);
-      last = run.lastRound();
+      last = evidence.manifest().head().round();
     }
   }
 
