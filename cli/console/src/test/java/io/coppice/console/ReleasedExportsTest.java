@@ -46,17 +46,20 @@ class ReleasedExportsTest {
       data = EXPORTS.resolve(model.columns().isEmpty() ? "pictures" : "rows.csv");
     }
     Path answers = temporary.resolve("answers.csv");
-    CommandRun run = CommandRun.of("predict", "--model=" + file, "--data=" + data, "--predictions=" + answers);
+    CommandRun run =
+        CommandRun.of("predict", "--model=" + file, "--data=" + data, "--predictions=" + answers);
 
     assertThat(run.exitCode()).as(run.err()).isZero();
-    List<Map<String, String>> expected = rows(Path.of(file.toString().replaceFirst("onnx$", "csv")));
+    List<Map<String, String>> expected =
+        rows(Path.of(file.toString().replaceFirst("onnx$", "csv")));
     List<Map<String, String>> found = rows(answers);
     assertThat(found).isNotEmpty().hasSameSizeAs(expected);
     for (int i = 0; i < found.size(); i++) {
       for (Map.Entry<String, String> cell : expected.get(i).entrySet()) {
         String answer = found.get(i).get(cell.getKey());
         if (cell.getValue().matches("-?\\d+\\.\\d+")) {
-          assertThat(Double.valueOf(answer)).isCloseTo(Double.valueOf(cell.getValue()), within(TOLERANCE));
+          assertThat(Double.valueOf(answer))
+              .isCloseTo(Double.valueOf(cell.getValue()), within(TOLERANCE));
         } else {
           assertThat(answer).isEqualTo(cell.getValue());
         }
@@ -98,7 +101,12 @@ class ReleasedExportsTest {
     for (Path file : carded) {
       JsonNode stored = new ObjectMapper().readTree(card(file).toFile());
       JsonNode read = ModelCard.read(file).json();
-      assertThat(stored.properties()).allSatisfy(field -> assertThat(read.get(field.getKey())).as(field.getKey()).isEqualTo(field.getValue()));
+      assertThat(stored.properties())
+          .allSatisfy(
+              field ->
+                  assertThat(read.get(field.getKey()))
+                      .as(field.getKey())
+                      .isEqualTo(field.getValue()));
     }
   }
 

@@ -12,11 +12,11 @@ import io.coppice.learning.export.RoundedModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.run.RunModel;
-import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;
+import java.lang.module.ModuleDescriptor.Version;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 
 /**
  * Checks that an ONNX file is a model of a run. It exports the model that {@link RunVerifier} has
- * recomputed, in each form that Coppice writes, and compares the bytes.
+ * recomputed, in each form that Coppice writes, and compares what the files compute and claim.
  */
 final class OnnxVerifier extends ModelVerifier {
 
@@ -62,13 +62,6 @@ final class OnnxVerifier extends ModelVerifier {
       return failed(
           Status.DIFFERENT, "it names run '%.80s', not '%s'", file.claim(OnnxFile.RUN), run.id());
     }
-    if (!file.claim(OnnxFile.VERSION).equals(version)) {
-      return failed(
-          Status.UNCHECKED,
-          "it names Coppice '%.20s' as its exporter, so check it with that version instead of %s",
-          file.claim(OnnxFile.VERSION),
-          version);
-    }
     if (file.isPersonal()) {
       return failed(
           Status.UNCHECKED,
@@ -98,21 +91,51 @@ final class OnnxVerifier extends ModelVerifier {
     if (!run.dataSpec().columns().isEmpty() && !file.preprocesses()) {
       notProved.add("the preprocessing, because this file leaves it to its caller (--bare)");
     }
+    if (!file.otherMetadata().isEmpty()) {
+      notProved.add(
+          "the metadata that this version of Coppice does not use: %.200s"
+              .formatted(PlainText.line(String.join(", ", file.otherMetadata()))));
+    }
+    Difference difference = smallestDifference(privacy);
+    if (difference != Difference.NONE && isFromNewerVersion()) {
+      return failed(
+          Status.UNCHECKED,
+          "it needs a newer Coppice, because it names '%.20s' as its exporter, and differs from the export of %s",
+          PlainText.line(file.claim(OnnxFile.VERSION)),
+          version);
+    }
     String model = name(models.getFirst().round());
-    return switch (smallestDifference(privacy)) {
+    return switch (difference) {
       case NONE -> match(models.getFirst(), result, notProved);
       case PREPROCESSING ->
           failed(Status.DIFFERENT, "its class names or preprocessing differ from %s", model);
       case GRAPH -> failed(Status.DIFFERENT, "its graph differs from %s", model);
       case WEIGHTS -> failed(Status.DIFFERENT, "its weights differ from %s", model);
+      case CONSTANTS ->
+          failed(
+              Status.DIFFERENT,
+              "its constants for unpacking, calibration or preprocessing differ from %s",
+              model);
+      case WORDING ->
+          failed(
+              Status.UNCHECKED,
+              "it computes %s, but words its privacy guarantee differently; export that model again",
+              model);
       case METADATA -> failed(Status.DIFFERENT, "its metadata differ from %s", model);
       case OTHER_BYTES ->
           failed(Status.DIFFERENT, "its ONNX fields or their encoding differ from %s", model);
     };
   }
 
+  private boolean isFromNewerVersion() {
+    try {
+      return Version.parse(file.claim(OnnxFile.VERSION)).compareTo(Version.parse(version)) > 0;
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
+  }
+
   private Difference smallestDifference(String privacy) throws IOException {
-    SizeLimit sizeLimit = SizeLimit.of(run.definition());
     // Files state the class shares only after a run of statistics, which a bundle does not show.
     DataSpec data = run.dataSpec();
     List<DataSpec> specs =
@@ -121,24 +144,29 @@ final class OnnxVerifier extends ModelVerifier {
     for (RunModel model : models) {
       for (DataSpec spec : specs) {
         TrainedModel exact = TrainedModels.of(run, model, spec, privacy);
-        if (matches(exact, found)
-            || matchesCopy(sizeLimit.rounded(exact), found)
-            || matchesCopy(exact, found)) {
+        if (matches(exact, found)) {
           return Difference.NONE;
+        }
+        for (Precision original : Precision.values()) {
+          if (matchesCopy(RoundedModel.of(exact, original), found)) {
+            return Difference.NONE;
+          }
         }
       }
     }
     return Collections.max(found);
   }
 
-  /** Tries the packed and the float export, compact and in full size. Notes how each differs. */
+  /** Tries the export in the file's precision, compact and in full size. Notes how each differs. */
   private boolean matches(TrainedModel model, Set<Difference> found) {
-    TrainedModel stored =
-        file.claim(OnnxFile.PRECISION).equals(Precision.FLOAT32.name())
-            ? RoundedModel.of(model, Precision.FLOAT32)
-            : SizeLimit.of(run.definition()).rounded(model);
-    found.add(file.compareWith(CompactModel.of(stored), version));
-    found.add(file.compareWith(stored, version));
+    Precision claimed =
+        Stream.of(Precision.values())
+            .filter(precision -> precision.name().equals(file.claim(OnnxFile.PRECISION)))
+            .findAny()
+            .orElse(Precision.FLOAT32);
+    TrainedModel stored = RoundedModel.of(model, claimed);
+    found.add(file.compareWith(CompactModel.of(stored)));
+    found.add(file.compareWith(stored));
     return found.contains(Difference.NONE);
   }
 

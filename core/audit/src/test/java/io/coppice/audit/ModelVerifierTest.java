@@ -122,8 +122,6 @@ class ModelVerifierTest {
   @Test
   void saysWhatItCannotCheck() throws Exception {
     replay("fedavg-table");
-    writeWith(OnnxFile.VERSION, "0.0.1");
-    assertFails(Status.UNCHECKED, "Coppice '0.0.1'");
     write(packed.adapted(packed.weights()));
     assertFails(Status.UNCHECKED, "personal model");
     float[] own = new float[Blend.architecture(exact.architecture()).layout().size()];
@@ -225,7 +223,7 @@ class ModelVerifierTest {
     Files.write(file, onnx.build().toByteArray());
   }
 
-  /** Changes the lowest bit of the first tensor whose name matches. */
+  /** Changes lowest bits throughout the first tensor whose name matches, as some are pruned. */
   private static void flipBit(ModelProto.Builder onnx, String name) {
     TensorProto.Builder tensor =
         onnx.getGraphBuilder().getInitializerBuilderList().stream()
@@ -233,7 +231,9 @@ class ModelVerifierTest {
             .findFirst()
             .orElseThrow();
     byte[] bytes = tensor.getRawData().toByteArray();
-    bytes[0] ^= 1;
+    for (int at = 0; at < bytes.length; at += Float.BYTES) {
+      bytes[at] ^= 1;
+    }
     tensor.setRawData(ByteString.copyFrom(bytes));
   }
 

@@ -110,7 +110,9 @@ class ReleasedBundleTest {
   }
 
   static String results(String name) throws Exception {
-    return StoredRun.of(name).results(List.of(StoredRun.of("eventful").plan())).stream().map(String::valueOf).collect(Collectors.joining(" "));
+    return StoredRun.of(name).results(List.of(StoredRun.of("eventful").plan())).stream()
+        .map(String::valueOf)
+        .collect(Collectors.joining(" "));
   }
 
   @Test
@@ -118,7 +120,8 @@ class ReleasedBundleTest {
     StoredRun earlier = StoredRun.of("eventful");
     TrainingPlan run = StoredRun.of("continued").plan();
 
-    assertThat(run.dataSpec().classes()).hasSizeGreaterThan(earlier.plan().dataSpec().classes().size());
+    assertThat(run.dataSpec().classes())
+        .hasSizeGreaterThan(earlier.plan().dataSpec().classes().size());
     assertThat(Lineage.verify(earlier.records(), run, 1).orElseThrow()).endsWith("is verified.");
   }
 
@@ -132,16 +135,20 @@ class ReleasedBundleTest {
     assertThat(lenet5.getTraining().getWeights()).isEqualTo(UpdateWeights.SAMPLES);
     assertThat(lenet5.getTraining().getServerOptimiser()).isEqualTo(ServerOptimiser.ADAM);
     assertThat(StoredRun.of("lenet5").events(RoundOpened.class))
-        .allMatch(round -> round.getParticipants().size() < lenet5.getParticipation().getExpectedAgents());
+        .allMatch(
+            round ->
+                round.getParticipants().size() < lenet5.getParticipation().getExpectedAgents());
 
     TrainingPlan plain = StoredRun.of("float32").plan();
     assertThat(plain.algorithm().name()).isEqualTo("fedavg");
     assertThat(plain.prunesNothing()).isTrue();
     assertThat(plain.definition().getEvaluation().getMode()).isEqualTo(EvaluationMode.FEDERATED);
-    assertThat(plain.definition().getTraining().getServerOptimiser()).isEqualTo(ServerOptimiser.PLAIN);
+    assertThat(plain.definition().getTraining().getServerOptimiser())
+        .isEqualTo(ServerOptimiser.PLAIN);
 
     assertThat(StoredRun.of("short-ledger").plan().hasShortLedger()).isTrue();
-    assertThat(definition("short-ledger").getPruning().getImportance()).isEqualTo(ImportanceRounds.EVERY_ROUND);
+    assertThat(definition("short-ledger").getPruning().getImportance())
+        .isEqualTo(ImportanceRounds.EVERY_ROUND);
     assertThat(definition("regression").getLoss()).isEqualTo(Loss.SQUARED_ERROR);
     assertThat(definition("regression-noise").getPrivacy().getCalibrationRounds()).isPositive();
     assertThat(StoredRun.of("table").plan().logitOffsets()).isNotEmpty();
@@ -150,31 +157,55 @@ class ReleasedBundleTest {
 
     Set<TensorEncoding> encodings = new HashSet<>();
     for (String name : StoredRun.names()) {
-      StoredRun.of(name).values(Topic.UPDATES, UpdateShard.class).forEach(shard -> encodings.add(shard.getEncoding()));
+      StoredRun.of(name)
+          .values(Topic.UPDATES, UpdateShard.class)
+          .forEach(shard -> encodings.add(shard.getEncoding()));
     }
     assertThat(encodings)
-        .contains(TensorEncoding.FLOAT32, TensorEncoding.BFLOAT16, TensorEncoding.UFLOAT8, TensorEncoding.INT8, TensorEncoding.INT16, TensorEncoding.INT32, TensorEncoding.INT64);
+        .contains(
+            TensorEncoding.FLOAT32,
+            TensorEncoding.BFLOAT16,
+            TensorEncoding.UFLOAT8,
+            TensorEncoding.INT8,
+            TensorEncoding.INT16,
+            TensorEncoding.INT32,
+            TensorEncoding.INT64);
   }
 
   @Test
   void storedRunsCoverCommandsAndMishaps() throws Exception {
     StoredRun eventful = StoredRun.of("eventful");
-    assertThat(eventful.events(RunStopped.class)).extracting(RunStopped::getFinishes).containsExactly(false, true);
+    assertThat(eventful.events(RunStopped.class))
+        .extracting(RunStopped::getFinishes)
+        .containsExactly(false, true);
     assertThat(eventful.events(RunResumed.class)).isNotEmpty();
-    assertThat(eventful.events(AgentExcluded.class)).extracting(AgentExcluded::getReadmitted).containsExactly(false, true);
+    assertThat(eventful.events(AgentExcluded.class))
+        .extracting(AgentExcluded::getReadmitted)
+        .containsExactly(false, true);
     assertThat(eventful.events(UpdateRejected.class))
         .extracting(UpdateRejected::getReason)
-        .contains(RejectReason.BAD_WEIGHT, RejectReason.INCOMPLETE, RejectReason.BAD_SIGNATURE, RejectReason.TOO_LARGE, RejectReason.LATE);
-    assertThat(eventful.events(RoundClosed.class)).as("a quorum").anyMatch(round -> round.getReason() == CloseReason.DEADLINE);
+        .contains(
+            RejectReason.BAD_WEIGHT,
+            RejectReason.INCOMPLETE,
+            RejectReason.BAD_SIGNATURE,
+            RejectReason.TOO_LARGE,
+            RejectReason.LATE);
+    assertThat(eventful.events(RoundClosed.class))
+        .as("a quorum")
+        .anyMatch(round -> round.getReason() == CloseReason.DEADLINE);
 
-    assertThat(StoredRun.of("early-stop").events(RunStopped.class)).extracting(RunStopped::getCause).containsExactly(StopCause.EARLY_STOPPING);
-    assertThat(StoredRun.of("npz").values(Topic.METRICS, MetricEntry.class)).anyMatch(metric -> metric.getEvent() instanceof SumSkipped);
+    assertThat(StoredRun.of("early-stop").events(RunStopped.class))
+        .extracting(RunStopped::getCause)
+        .containsExactly(StopCause.EARLY_STOPPING);
+    assertThat(StoredRun.of("npz").values(Topic.METRICS, MetricEntry.class))
+        .anyMatch(metric -> metric.getEvent() instanceof SumSkipped);
     assertThat(StoredRun.of("private-quorum").events(RoundClosed.class))
         .anyMatch(round -> round.getReason() == CloseReason.DEADLINE)
         .anyMatch(round -> round.getVoided() > 0);
     StoredRun dropped = StoredRun.of("dropped-sum");
     assertThat(dropped.events(RoundClosed.class)).anyMatch(round -> round.getDropped() != null);
-    assertThat(dropped.events(RoundOpened.class)).anyMatch(round -> !round.getAbsentKeepers().isEmpty());
+    assertThat(dropped.events(RoundOpened.class))
+        .anyMatch(round -> !round.getAbsentKeepers().isEmpty());
   }
 
   private static TrainingRun definition(String name) throws Exception {

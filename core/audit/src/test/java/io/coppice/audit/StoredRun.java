@@ -3,6 +3,7 @@ package io.coppice.audit;
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.records.MemoryEvidence;
+import io.coppice.learning.export.ExportedFile;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.RunModel;
@@ -16,6 +17,7 @@ import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.Topic;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -41,22 +43,38 @@ record StoredRun(
 
   static synchronized StoredRun of(String name) throws IOException, InterruptedException {
     if (!REPLAYED.containsKey(name)) {
-      try (BundleEvidence evidence = BundleEvidence.open(ReleasedBundleTest.BUNDLES.resolve(name))) {
-        TrainingPlan plan = evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
+      try (BundleEvidence evidence =
+          BundleEvidence.open(ReleasedBundleTest.BUNDLES.resolve(name))) {
+        TrainingPlan plan =
+            evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();
         List<RunModel> models = new ArrayList<>();
         RunVerifier verifier = new RunVerifier(evidence, plan, RunVerifier.Options.all(), _ -> {});
         verifier.onModel(models::add);
         REPLAYED.put(
             name,
             new StoredRun(
-                plan, evidence.manifest(), new MemoryEvidence(evidence, plan), verifier.verify(), models));
+                plan,
+                evidence.manifest(),
+                new MemoryEvidence(evidence, plan),
+                verifier.verify(),
+                models));
       }
     }
     return REPLAYED.get(name);
   }
 
+  /** The verdict of {@code audit verify --model}. */
+  ModelVerifier.Verdict check(Path onnx) throws IOException {
+    ModelVerifier verifier = ModelVerifier.of(new ExportedFile(onnx), plan);
+    models.forEach(verifier::offer);
+    return verifier.verify(verification, List.of(plan));
+  }
+
   <T> Stream<T> values(Topic topic, Class<T> type) {
-    return records.all(topic).stream().map(LogRecord::value).filter(type::isInstance).map(type::cast);
+    return records.all(topic).stream()
+        .map(LogRecord::value)
+        .filter(type::isInstance)
+        .map(type::cast);
   }
 
   <T> Stream<T> events(Class<T> type) {
@@ -82,7 +100,14 @@ record StoredRun(
             .toList();
     List<Integer> chosen = new ArrayList<>();
     for (LogRecord record : log) {
-      view.take(new LogReader.Entry(record.topic(), record.partition(), record.offset(), record.timestamp(), record.key(), encode(serdes, record)));
+      view.take(
+          new LogReader.Entry(
+              record.topic(),
+              record.partition(),
+              record.offset(),
+              record.timestamp(),
+              record.key(),
+              encode(serdes, record)));
       int round = ResultChoice.of(view).round();
       if (chosen.isEmpty() || chosen.getLast() != round) {
         chosen.add(round);

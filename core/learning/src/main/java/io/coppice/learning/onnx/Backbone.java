@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 public final class Backbone {
 
   /** The metadata key that marks a network whose head was added by {@link #withHead}. */
-  static final String HEAD = "coppice.head";
+  public static final String HEAD = "coppice.head";
 
   private static final Set<String> ENDINGS = Set.of("Softmax", "LogSoftmax", "Sigmoid");
   private static final Set<String> MOVES =

@@ -91,7 +91,7 @@ record OnnxSource(ModelProto model, Map<TensorProto, SparseTensor> unpacked) {
 
   private static OnnxSource unpack(ModelProto model, Path file) {
     try {
-      return PackedWeights.unpack(model);
+      return PackedWeights.unpack(model, /* marksActive= */ true);
     } catch (IllegalArgumentException e) {
       throw new DataFormatException(e, file + ": " + e.getMessage());
     } catch (ArithmeticException e) {

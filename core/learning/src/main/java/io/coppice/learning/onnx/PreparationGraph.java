@@ -244,7 +244,7 @@ public final class PreparationGraph {
   }
 
   /** The preprocessing in a model's metadata; empty if it has none. */
-  static Optional<DataSpec> data(ModelProto model) {
+  public static Optional<DataSpec> data(ModelProto model) {
     String json = Protos.toMap(model.getMetadataPropsList()).get(METADATA);
     return Optional.ofNullable(json).map(PreparationGraph::read);
   }

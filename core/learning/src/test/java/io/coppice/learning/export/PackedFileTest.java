@@ -17,7 +17,6 @@ import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.export.ExportedFile.Difference;
-import io.coppice.learning.onnx.PackedWeights;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.QuantisedWeights;
 import io.coppice.learning.onnx.SparseTensor;
@@ -139,7 +138,8 @@ class PackedFileTest {
       Path plain = directory.resolve("plain.onnx");
       OnnxFile.write(RoundedModel.of(model, Precision.FLOAT32), "1", plain, false);
 
-      assertThat(PackedWeights.isIn(parse(plain).build())).isFalse();
+      assertThat(parse(plain).getGraph().getInitializerList())
+          .noneMatch(tensor -> tensor.getName().startsWith("~p"));
       assertThat(distance(logits(read), logits(model))).isLessThan(1e-5);
       assertThat(distance(results(listed, network.stack()), results(plain, network.stack())))
           .isLessThan(1e-5);
@@ -166,7 +166,7 @@ class PackedFileTest {
 
     assertThat(Files.size(plain)).isGreaterThan(4L * LENET.layout().size());
     for (Path file : List.of(plain, write(model))) {
-      assertThat(new ExportedFile(file).compareWith(model, "1")).isEqualTo(Difference.NONE);
+      assertThat(new ExportedFile(file).compareWith(model)).isEqualTo(Difference.NONE);
       assertThat(OnnxFile.read(file).weights()).isEqualTo(model.weights());
     }
   }

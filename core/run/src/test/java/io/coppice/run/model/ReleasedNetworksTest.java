@@ -22,8 +22,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 
 /**
- * A log holds only the name and the seed of a built-in network, so every version must build the same
- * one from them. If a test fails, give the changed network a new name.
+ * A log holds only the name and the seed of a built-in network, so every version must build the
+ * same one from them. If a test fails, give the changed network a new name.
  */
 class ReleasedNetworksTest {
 
@@ -33,7 +33,8 @@ class ReleasedNetworksTest {
 
   @ParameterizedTest
   @CsvFileSource(resources = "/networks/small.csv", numLinesToSkip = 1)
-  void smallNetworksStayAsReleased(String name, String input, String layout, String dense, String sparse) {
+  void smallNetworksStayAsReleased(
+      String name, String input, String layout, String dense, String sparse) {
     assertThat(builtIn(name, input))
         .as("layout, initial weights and sparse start of %s for %s", name, input)
         .containsExactly(layout, dense, sparse);
@@ -42,14 +43,16 @@ class ReleasedNetworksTest {
   @Tag("slow")
   @ParameterizedTest
   @CsvFileSource(resources = "/networks/large.csv", numLinesToSkip = 1)
-  void largeNetworksStayAsReleased(String name, String input, String layout, String dense, String sparse) {
+  void largeNetworksStayAsReleased(
+      String name, String input, String layout, String dense, String sparse) {
     smallNetworksStayAsReleased(name, input, layout, dense, sparse);
   }
 
   /** Otherwise {@code KnownNetwork} would take the start of an older run for a crafted one. */
   @ParameterizedTest
   @CsvFileSource(resources = "/networks/mobilenet.csv", numLinesToSkip = 1)
-  void mobileNetStaysAsReleased(MobileNet kind, String input, String layout, String graph, String head) {
+  void mobileNetStaysAsReleased(
+      MobileNet kind, String input, String layout, String graph, String head) {
     assertThat(mobileNet(kind, input))
         .as("layout, graph and new head of %s for %s", kind, input)
         .containsExactly(layout, graph, head);
@@ -57,15 +60,19 @@ class ReleasedNetworksTest {
 
   static List<String> builtIn(String name, String input) {
     Shape shape = shape(input);
-    Architecture network = new Architecture(name, shape.channels(), shape.height(), shape.width(), CLASSES);
+    Architecture network =
+        new Architecture(name, shape.channels(), shape.height(), shape.width(), CLASSES);
     Weights sparse = SparseStart.drawn(network, SEED, DENSITY);
-    return List.of(layout(network), digest(InitialParameters.of(network, SEED)), digest(sparse.dense()));
+    return List.of(
+        layout(network), digest(InitialParameters.of(network, SEED)), digest(sparse.dense()));
   }
 
   static List<String> mobileNet(MobileNet kind, String input) {
     OnnxNetwork network = kind.withoutWeights(shape(input)).withHead(CLASSES);
     return List.of(
-        layout(network.architecture()), digest(network.architecture().onnx()), digest(network.weights().dense()));
+        layout(network.architecture()),
+        digest(network.architecture().onnx()),
+        digest(network.weights().dense()));
   }
 
   private static Shape shape(String input) {
@@ -80,7 +87,8 @@ class ReleasedNetworksTest {
         layout.tensors().stream()
             .map(tensor -> tensor.name() + tensor.shape() + tensor.prunable())
             .collect(Collectors.joining("\n"));
-    return digest(StandardCharsets.UTF_8.encode(tensors + Arrays.toString(network.outputPositions())));
+    return digest(
+        StandardCharsets.UTF_8.encode(tensors + Arrays.toString(network.outputPositions())));
   }
 
   private static String digest(float[] values) {
