@@ -223,7 +223,7 @@ class ModelVerifierTest {
     Files.write(file, onnx.build().toByteArray());
   }
 
-  /** Changes lowest bits throughout the first tensor whose name matches, as some are pruned. */
+  /** Changes the lowest bit of the first tensor whose name matches. */
   private static void flipBit(ModelProto.Builder onnx, String name) {
     TensorProto.Builder tensor =
         onnx.getGraphBuilder().getInitializerBuilderList().stream()
@@ -231,9 +231,7 @@ class ModelVerifierTest {
             .findFirst()
             .orElseThrow();
     byte[] bytes = tensor.getRawData().toByteArray();
-    for (int at = 0; at < bytes.length; at += Float.BYTES) {
-      bytes[at] ^= 1;
-    }
+    bytes[0] ^= 1;
     tensor.setRawData(ByteString.copyFrom(bytes));
   }
 

@@ -148,7 +148,9 @@ public record Computation(Set<String> operators, Set<String> network, Set<String
     ByteBuffer entry = ByteBuffer.allocate(Integer.BYTES + Float.BYTES);
     for (int k = 0; k < tensor.count(); k++) {
       float value = tensor.values()[k];
-      if (Float.isNaN(value) || Math.abs(value) > least) {
+      boolean isRoundedZero =
+          Math.abs(value) >= QuantisedWeights.SMALLEST && Math.abs(value) <= least;
+      if (value != 0 && !isRoundedZero) {
         digest.update(
             entry.clear().putInt(tensor.position(k)).putInt(Float.floatToIntBits(value)).flip());
       }
