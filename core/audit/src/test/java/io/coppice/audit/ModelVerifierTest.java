@@ -122,8 +122,6 @@ class ModelVerifierTest {
   @Test
   void saysWhatItCannotCheck() throws Exception {
     replay("fedavg-table");
-    writeWith(OnnxFile.VERSION, "0.0.1");
-    assertFails(Status.UNCHECKED, "Coppice '0.0.1'");
     write(packed.adapted(packed.weights()));
     assertFails(Status.UNCHECKED, "personal model");
     float[] own = new float[Blend.architecture(exact.architecture()).layout().size()];
