@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -23,8 +24,7 @@ import java.util.regex.Pattern;
 /*
  * Files are compared by what they compute and claim, so the exporter may change names, order and
  * packing, and add metadata. Other operators, rounding or compaction are another computation: the
- * audit must then try the former export, too. That includes whether a regression's last layer is
- * packed, because packing rounds it again in the target's unit.
+ * audit must then try the former export, too.
  *
  * Our parser ignores fields that runtimes obey, such as ONNX functions. So such fields must be
  * identical, and the file must hold nothing that parsing drops.
@@ -115,7 +115,13 @@ public final class ExportedFile {
    * if the file does.
    */
   public Difference compareWith(TrainedModel model) {
-    ModelProto export = OnnxFile.proto(model, "", !preprocesses(), /* allowsLists= */ true);
+    return OnnxFile.references(model, !preprocesses())
+        .map(export -> compareWith(model, export))
+        .max(Comparator.naturalOrder())
+        .orElseThrow();
+  }
+
+  private Difference compareWith(TrainedModel model, ModelProto export) {
     Computation expected = Computation.of(export);
     boolean isOwn = model.architecture().onnx() == null;
     if (!ifValid(PreparationGraph::data).equals(Optional.of(PreparationGraph.data(export)))) {

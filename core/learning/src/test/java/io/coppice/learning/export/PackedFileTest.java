@@ -15,7 +15,10 @@ import io.coppice.common.model.Mask;
 import io.coppice.common.model.RandomMask;
 import io.coppice.common.model.Weights;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataSpec;
+import io.coppice.data.Target;
 import io.coppice.engine.nn.Architecture;
+import io.coppice.engine.nn.Loss;
 import io.coppice.learning.export.ExportedFile.Difference;
 import io.coppice.learning.onnx.Precision;
 import io.coppice.learning.onnx.QuantisedWeights;
@@ -34,6 +37,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -169,6 +173,32 @@ class PackedFileTest {
       assertThat(new ExportedFile(file).compareWith(model)).isEqualTo(Difference.NONE);
       assertThat(OnnxFile.read(file).weights()).isEqualTo(model.weights());
     }
+  }
+
+  /** Only a wide last layer is packed, which rounds it once more. */
+  @ParameterizedTest
+  @CsvSource({"4", "256"})
+  void aRegressionIsAnExportOfItsModelWithAnyPacking(int width) throws IOException {
+    Architecture network = new Architecture("shallow", 3, 1, 1, 1).withHiddenWidth(width);
+    TrainedModel exact =
+        new TrainedModel(
+            "run",
+            1,
+            0,
+            network,
+            Loss.SQUARED_ERROR,
+            DataSpec.ofClasses(List.of()).predicting(new Target(3.3, 7.7, "days")),
+            TestModels.of(network, 3).weights(),
+            "",
+            List.of(),
+            Optional.empty(),
+            Precision.FLOAT32);
+    TrainedModel model = RoundedModel.of(exact, Precision.INT8);
+    ExportedFile file = new ExportedFile(write(model));
+
+    assertThat(file.compareWith(model)).isEqualTo(Difference.NONE);
+    assertThat(file.compareWith(RoundedModel.of(exact, Precision.INT16)))
+        .isEqualTo(Difference.WEIGHTS);
   }
 
   /** ONNX Runtime holds all these tensors at once while it loads a file. */
