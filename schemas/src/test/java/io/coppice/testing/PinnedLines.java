@@ -9,6 +9,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * A list of facts that released versions rely on. Lines are appended, but never changed.
@@ -22,8 +23,18 @@ public record PinnedLines(String file) {
 
   /** Checks that every pinned line still holds. Further ones need not be pinned yet. */
   public void checkKept(Collection<String> today) throws IOException {
-    assertThat(without(Files.readAllLines(path()), today))
-        .as("lines of %s that no longer hold; see CONTRIBUTING.md#a-change-of-format", file)
+    check(
+        today,
+        Set.copyOf(today)::contains,
+        "Change the code, never the list; see CONTRIBUTING.md#a-change-of-format.");
+  }
+
+  void check(Collection<String> today, Predicate<String> holds, String advice) throws IOException {
+    List<String> broken = Files.readAllLines(path()).stream().filter(holds.negate()).toList();
+    assertThat(broken)
+        .withFailMessage(
+            "These lines of %s no longer hold:%n  %s%n%s",
+            file, String.join("\n  ", broken), advice)
         .isEmpty();
     if (APPENDS) {
       Files.write(path(), without(today, Files.readAllLines(path())), StandardOpenOption.APPEND);
@@ -44,6 +55,6 @@ public record PinnedLines(String file) {
 
   private static List<String> without(Collection<String> lines, Collection<String> others) {
     Set<String> known = Set.copyOf(others);
-    return lines.stream().filter(line -> !known.contains(line)).toList();
+    return lines.stream().filter(line -> !known.contains(line)).distinct().toList();
   }
 }

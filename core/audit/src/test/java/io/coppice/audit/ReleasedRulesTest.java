@@ -8,6 +8,7 @@ import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.RecordCopies;
 import io.coppice.schemas.TrainingRun;
+import io.coppice.schemas.TrustedRecords;
 import io.coppice.testing.PinnedLines;
 import io.coppice.testing.Repository;
 import java.io.IOException;
@@ -31,6 +32,7 @@ class ReleasedRulesTest {
 
   @Test
   void everyValueThatWasValidStaysValid() throws IOException {
+    TrustedRecords.register();
     List<String> lines = new ArrayList<>();
     for (Setting<?> setting : Settings.STORED) {
       type(setting)
