@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.checkArgument;
 import io.coppice.common.Figures;
 import io.coppice.common.model.Weights;
 import io.coppice.common.user.HeapGuard;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.Admission;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.EvidenceSource;
@@ -15,6 +16,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.RoundNorms;
+import io.coppice.run.settings.KnownFeatures;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunCosts;
@@ -127,7 +129,7 @@ public final class Lineage {
       throws InterruptedException {
     TrainingPlan oldest = run;
     for (String id : run.lineage(source.runs()).stream().skip(1).toList()) {
-      Optional<TrainingPlan> earlier = source.find(Optional.of(id)).flatMap(TrainingPlans::of);
+      Optional<TrainingPlan> earlier = find(source, id);
       if (earlier.isEmpty()
           || check(
                   source,
@@ -172,8 +174,7 @@ public final class Lineage {
     if (from == null) {
       return Optional.empty();
     }
-    Optional<TrainingPlan> earlier =
-        source.find(Optional.of(from.getRun())).flatMap(TrainingPlans::of);
+    Optional<TrainingPlan> earlier = find(source, from.getRun());
     String result =
         earlier.isEmpty()
             ? "not checked: that run is not here"
@@ -231,6 +232,13 @@ public final class Lineage {
     } catch (IllegalArgumentException e) {
       throw wrongLink(source, run, e.getMessage());
     }
+  }
+
+  /** An earlier run that needs a newer Coppice is not called missing. */
+  private static Optional<TrainingPlan> find(EvidenceSource source, String id) {
+    Optional<RunDefinition> found = source.find(Optional.of(id));
+    found.ifPresent(KnownFeatures::require);
+    return found.flatMap(TrainingPlans::of);
   }
 
   private static Violation wrongLink(EvidenceSource source, TrainingPlan run, String why) {

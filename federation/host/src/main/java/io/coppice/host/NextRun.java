@@ -96,6 +96,9 @@ final class NextRun {
             ? Continuation.named(taken.get().getRun(), all)
             : Continuation.source(from, older, previous);
     earlier = view.run();
+    if (named.isEmpty()) {
+      TrainingPlans.requireLaterRuns(defined, earlier);
+    }
     if (!earlier.algorithm().trainsNetwork()) {
       throw UserError.failed("Run %s has no model: try --from last.", earlier.id());
     }

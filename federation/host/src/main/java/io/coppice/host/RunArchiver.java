@@ -28,7 +28,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.DoubleConsumer;
@@ -78,9 +77,8 @@ public final class RunArchiver {
   public Result archive(TrainingPlan run, boolean endsSeries)
       throws IOException, InterruptedException {
     String runId = run.id();
-    // A run that this version cannot read may still need the archived one.
-    List<RunView> all =
-        RunView.of(log, TrainingPlans.toChooseFrom(log.catalogue(), Optional.empty()));
+    TrainingPlans.requireLaterRuns(log.catalogue(), run);
+    List<RunView> all = RunView.of(log, TrainingPlans.all(log));
     RunView view =
         all.stream().filter(other -> other.run().id().equals(runId)).findAny().orElseThrow();
     if (view.finished().isEmpty()) {

@@ -83,7 +83,8 @@ final class AuditVerifyCommand extends Subcommand {
         try {
           failed |= !verify(open.source(), open.run(id), options, faults);
         } catch (UserError refusal) {
-          if (wanted.size() == 1 && faults.isEmpty()) {
+          if (wanted.size() == 1
+              && (faults.isEmpty() || refusal.exitCode() == UserError.BAD_INPUT)) {
             throw refusal;
           }
           printUnchecked(id, refusal, faults);

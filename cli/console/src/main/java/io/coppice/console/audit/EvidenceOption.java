@@ -2,14 +2,12 @@ package io.coppice.console.audit;
 
 import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleFormatException;
-import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
-import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.UnreadableLogException;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.KnownFeatures;
@@ -65,7 +63,7 @@ final class EvidenceOption {
       if (owned instanceof OpenLog open) {
         open.log().checkNotArchived(run);
       }
-      Failures.throwIf(KnownFeatures.refusal(run), RefusedRun::error);
+      KnownFeatures.require(run);
       try {
         return TrainingPlan.of(run.definition(), run.since()); // verification names any other fault
       } catch (RuntimeException _) {

@@ -61,8 +61,7 @@ public final class SnapshotOptions {
       }
     } else if (!isTopic(data)) {
       if (rows != null || config != null) {
-        throw UserError.badInput(
-            "--rows and --kafka-config need --data kafka://HOST:PORT/PartnerFiles.TOPIC.");
+        throw UserError.badInput("--rows and --kafka-config need --data kafka://HOST:PORT/TOPIC.");
       }
       return Optional.empty();
     }

@@ -91,6 +91,9 @@ class NewerBundleTest {
     assertNeedsNewer("training.mixup");
     export(Topic.RUNS, LaterVersion::useLoss);
     assertNeedsNewer("loss FOCAL");
+    export(Topic.RUNS, run -> ((GenericRecord) run.get("pruning")).put("policy", "later"));
+    assertThatThrownBy(this::verify)
+        .hasMessageContainingAll("needs a newer Coppice", "pruning.policy later");
     export(Topic.ROUNDS, LaterVersion::useEvent);
     assertNeedsNewer("event RunPaused");
   }

@@ -188,7 +188,7 @@ class PackedFileTest {
             network,
             Loss.SQUARED_ERROR,
             DataSpec.ofClasses(List.of()).predicting(new Target(3.3, 7.7, "days")),
-            TestModels.of(network, 3).weights(),
+            TestModels.weights(Mask.full(network.layout()), 3),
             "",
             List.of(),
             Optional.empty(),

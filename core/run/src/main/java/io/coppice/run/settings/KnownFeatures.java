@@ -1,6 +1,7 @@
 package io.coppice.run.settings;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Failures;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.RefusedRun;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.apache.avro.Schema;
@@ -73,6 +75,11 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
         .map(sentence -> new RefusedRun(run.id(), run.since(), sentence));
   }
 
+  /** Throws a run's {@link #refusal}, if it has one. */
+  public static void require(RunDefinition run) {
+    Failures.throwIf(refusal(run), RefusedRun::error);
+  }
+
   /** For the operator: each reason why partners with this version cannot take part in a run. */
   public List<Diagnostic> warnings(TrainingRun run) {
     return usedBeyond(run).stream()
@@ -110,10 +117,28 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
       var bytes =
           new RawMessageEncoder<TrainingRun>(run.getSpecificData(), run.getSchema()).encode(run);
       List<Addition> fields = new NewerSchema(run.getSchema(), schema).usedBy(bytes);
-      return Stream.concat(unknownNames(run), fields.stream()).toList();
+      return Stream.concat(
+              unknownNames(run).filter(name -> needsUpgrade(run, name)), fields.stream())
+          .toList();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Agents of an open run only read the masks, and a plug-in needs its jar instead. */
+  private static boolean needsUpgrade(TrainingRun run, Addition name) {
+    if (name.field().equals(Settings.POLICY.field())) {
+      return run.getPrivacy() != null
+          && MaskPolicy.find(run).stream().allMatch(KnownFeatures::isOwn);
+    }
+    return name.field().equals(Settings.NETWORK.field())
+        || name.value().flatMap(Algorithm::find).stream().allMatch(KnownFeatures::isOwn);
+  }
+
+  private static boolean isOwn(Object provider) {
+    return Objects.equals(
+        provider.getClass().getProtectionDomain().getCodeSource(),
+        KnownFeatures.class.getProtectionDomain().getCodeSource());
   }
 
   /** An imported network has a name of its own, and a run without a network has none. */

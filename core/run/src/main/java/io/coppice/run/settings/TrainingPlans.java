@@ -131,6 +131,19 @@ public final class TrainingPlans {
     return among(all.runs());
   }
 
+  /**
+   * Checks that this version knows every run that may continue this one.
+   *
+   * @throws UserError if a later run has no plan, because it needs a newer Coppice
+   */
+  public static void requireLaterRuns(RunCatalogue all, RunDefinition run) {
+    Failures.throwIf(
+        newer(all)
+            .filter(later -> later.since() > run.since() && refused(all).contains(later))
+            .findFirst(),
+        RefusedRun::error);
+  }
+
   /** The plans of the runs that a partner's version can take part in, oldest first. */
   public static List<TrainingPlan> joinable(EventLog log) {
     RunCatalogue all = log.catalogue();

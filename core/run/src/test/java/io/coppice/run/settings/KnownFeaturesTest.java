@@ -16,6 +16,7 @@ import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.NewerSchema.Addition;
+import io.coppice.schemas.Privacy;
 import io.coppice.schemas.ReleasedSchemas;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -46,6 +47,15 @@ class KnownFeaturesTest {
       list.removeIf(one -> name.equals(one.asText()) || name.equals(one.path("name").asText()));
     }
     node.forEach(child -> remove(child, name));
+  }
+
+  private static Privacy privacy() {
+    return Privacy.newBuilder()
+        .setPartners(List.of())
+        .setKeepers(List.of())
+        .setQuorum(3)
+        .setRange(1)
+        .build();
   }
 
   private static List<String> texts(List<Diagnostic> warnings) {
@@ -81,6 +91,7 @@ class KnownFeaturesTest {
   void anUnknownNameNeedsANewerCoppice(String key, String known) {
     Setting<?> setting = Settings.find(key).orElseThrow();
     setting.set(run, "later");
+    run.setPrivacy(privacy());
     assertThat(texts(FIRST.warnings(run)))
         .singleElement()
         .asString()
@@ -94,11 +105,12 @@ class KnownFeaturesTest {
   void agentsOfAnOpenRunDoNotNeedItsPolicy() {
     run.getPruning().setPolicy("later");
     assertThat(TrainingPlans.partnersRefusal(RunDefinition.stated(run, 0), () -> null)).isEmpty();
+    assertThat(FIRST.warnings(run)).isEmpty();
   }
 
   @Test
   void aSeriesNeedsWhatItsEarlierRunsUse() {
-    run.getPruning().setPolicy("later");
+    run.getArchitecture().setNetwork("later");
     RunDefinition earlier = RunDefinition.stated(run, 0);
     RunDefinition next = continuing("a");
     assertThat(FIRST.warningOfSeries(next, List.of(earlier)).orElseThrow().text())
@@ -124,6 +136,9 @@ class KnownFeaturesTest {
     assertThat(TrainingPlans.toChooseFrom(all, Optional.of("a")))
         .extracting(TrainingPlan::id)
         .containsExactly("a");
+    assertThatThrownBy(() -> TrainingPlans.requireLaterRuns(all, all.runs().getFirst()))
+        .hasMessage(newer.sentence());
+    TrainingPlans.requireLaterRuns(all, RunDefinition.stated(run, 3));
   }
 
   /** Otherwise {@code run start} could name no option that works with older partners. */
