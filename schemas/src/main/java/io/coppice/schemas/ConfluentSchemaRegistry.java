@@ -91,6 +91,8 @@ public final class ConfluentSchemaRegistry implements SchemaRegistry {
     this.submissionsSubject = Topic.SUBMISSIONS.name(topicPrefix) + "-value";
     this.url = url.replaceAll("(?<=//)[^/]*@", ""); // for messages, so without a password
     Map<String, Object> settings = new HashMap<>(TIMEOUTS);
+    // Without this, Confluent's client sends the password to a server of any name.
+    settings.put("schema.registry.ssl.endpoint.identification.algorithm", "https");
     settings.putAll(properties);
     this.mayRegister =
         !"false".equalsIgnoreCase(String.valueOf(properties.get(ClientConfigFile.AUTO_REGISTER)));

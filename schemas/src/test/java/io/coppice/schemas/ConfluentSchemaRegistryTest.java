@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import io.coppice.schemas.SchemaRegistry.RegistryException;
 import io.coppice.schemas.SchemaRegistry.UnknownSchemaException;
 import java.io.IOException;
@@ -13,8 +15,13 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyStore;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
 import org.apache.avro.Schema;
 import org.apache.kafka.common.errors.SerializationException;
 import org.junit.jupiter.api.AfterEach;
@@ -51,6 +58,52 @@ class ConfluentSchemaRegistryTest {
   @AfterEach
   void stop() {
     server.stop(0);
+  }
+
+  @ParameterizedTest
+  @Tag("slow")
+  @CsvSource({"ip:127.0.0.1, true", "dns:other.example, false"})
+  void onlyAServerWithTheRightNameGetsThePassword(
+      String name, boolean isRight, @TempDir Path directory) throws Exception {
+    body = "{\"error_code\": 40403, \"message\": \"Schema 7 not found\"}";
+    Path store = directory.resolve("server.p12");
+    HttpsServer secure = HttpsServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    secure.setHttpsConfigurator(new HttpsConfigurator(serverWithName(name, store)));
+    secure.createContext(
+        "/",
+        exchange -> {
+          authorization = exchange.getRequestHeaders().getFirst("Authorization");
+          answer(exchange, 404, body);
+        });
+    secure.start();
+    try {
+      var registry =
+          new ConfluentSchemaRegistry(
+              "https://127.0.0.1:" + secure.getAddress().getPort(),
+              Map.of(
+                  "basic.auth.credentials.source", "USER_INFO",
+                  "basic.auth.user.info", "made:up",
+                  "schema.registry.ssl.truststore.location", store.toString(),
+                  "schema.registry.ssl.truststore.password", "made-up",
+                  "schema.registry.ssl.truststore.type", "PKCS12"));
+      assertThatExceptionOfType(RuntimeException.class).isThrownBy(() -> registry.schemaOf(7));
+      assertThat(authorization != null).isEqualTo(isRight);
+    } finally {
+      secure.stop(0);
+    }
+  }
+
+  private static SSLContext serverWithName(String name, Path store) throws Exception {
+    List<String> words = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/keytool"));
+    words.addAll(List.of("-genkeypair", "-keyalg", "EC", "-dname", "CN=registry"));
+    words.addAll(List.of("-ext", "san=" + name, "-keystore", "" + store, "-storepass", "made-up"));
+    assertThat(new ProcessBuilder(words).start().waitFor()).isZero();
+    char[] password = "made-up".toCharArray();
+    KeyManagerFactory keys = KeyManagerFactory.getInstance("PKIX");
+    keys.init(KeyStore.getInstance(store.toFile(), password), password);
+    SSLContext tls = SSLContext.getInstance("TLS");
+    tls.init(keys.getKeyManagers(), null, null);
+    return tls;
   }
 
   @Test
