@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assumptions.assumeThatCode;
 
 import io.coppice.console.common.Subcommand;
 import io.coppice.protocol.relay.Invitation;
+import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.TrustedKeysFile;
 import io.coppice.testing.FreePorts;
@@ -128,7 +129,7 @@ class BadInputTest {
       quoteCharacter = '`',
       textBlock =
           """
-          --policies none,iterative      | --policies: There is no pruning policy 'iterative'; choose from magnitude, none, probe, prunefl, surgeon, units.
+          --policies none,iterative      | --policies: There is no pruning policy 'iterative'; choose from POLICIES.
           --policies none,none           | --policies is 'none,none'; it must name each policy once.
           --policies none --warm-start   | --policies: only prunefl has a warm start; add it, or leave the --warm options out.
           --policies prunefl,magnitude --rounds 5 | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.
@@ -142,7 +143,8 @@ class BadInputTest {
     call.addAll(List.of("--out", temporary.resolve("comparison").toString()));
     call.addAll(List.of(options.split(" ")));
     CommandRun run = CommandRun.of(call.toArray(String[]::new));
-    assertThat(run.err().strip()).isEqualTo(sentence);
+    String policies = String.join(", ", MaskPolicy.all().stream().map(MaskPolicy::name).toList());
+    assertThat(run.err().strip()).isEqualTo(sentence.replace("POLICIES", policies));
     assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
     assertThat(temporary.resolve("comparison")).doesNotExist();
   }

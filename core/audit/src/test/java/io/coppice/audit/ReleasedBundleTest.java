@@ -32,9 +32,11 @@ import io.coppice.schemas.TrainingRun;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateShard;
 import io.coppice.schemas.UpdateWeights;
+import io.coppice.testing.PinnedLines;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -44,7 +46,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -101,12 +102,13 @@ class ReleasedBundleTest {
   }
 
   /** Each reading chooses the result again, so another round would replace a user's model. */
-  @ParameterizedTest
-  @CsvFileSource(resources = "/results.csv", numLinesToSkip = 1)
-  void storedRunsKeepTheirSealAndResult(String name, String seal, String rounds) throws Exception {
-    StoredRun run = StoredRun.of(name);
-    assertThat(run.verification().head()).isEqualTo(seal);
-    assertThat(results(name)).isEqualTo(rounds);
+  @Test
+  void storedRunsKeepTheirSealAndResult() throws Exception {
+    List<String> lines = new ArrayList<>(List.of("bundle,seal,chosen rounds"));
+    for (String name : StoredRun.names()) {
+      lines.add(String.join(",", name, StoredRun.of(name).verification().head(), results(name)));
+    }
+    new PinnedLines("core/audit/src/test/resources/results.csv").checkAll(lines);
   }
 
   static String results(String name) throws Exception {

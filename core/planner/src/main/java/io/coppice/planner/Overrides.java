@@ -219,6 +219,11 @@ public final class Overrides {
     return only(setting -> !needNoise.contains(setting)).with(PRIVACY, true);
   }
 
+  /** Returns a copy in which a {@code KEY=VALUE} replaces what was given. */
+  public Overrides replacing(String assignment) {
+    return only(setting -> !assignment.startsWith(setting.key() + "=")).set(assignment);
+  }
+
   Overrides only(Predicate<Setting<?>> isKept) {
     Overrides copy = new Overrides();
     copy.given.putAll(given);

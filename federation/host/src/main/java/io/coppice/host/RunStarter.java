@@ -180,7 +180,7 @@ public final class RunStarter {
       facts.data().ifPresent(data -> DataDefaults.checkCanPublish("--data", data.own()));
     }
     tellAboutData(aboutData);
-    tell(plan);
+    tell(plan, given);
     confirmUnprotected(
         plan,
         given,
@@ -198,7 +198,7 @@ public final class RunStarter {
       }
       facts = facts.with(found);
       plan = RunPlanner.plan(given, facts);
-      tell(plan);
+      tell(plan, given);
     }
     plan.explain(details);
     TrainingRun run = plan.named(id);
@@ -220,7 +220,7 @@ public final class RunStarter {
     Set<String> lost = lostIds();
     TrainingRun run = plan.named(given.runId().orElseGet(() -> next.id(lost, out::println)));
     var weights = next.addWeights(run);
-    tell(plan);
+    tell(plan, given);
     KnownFeatures.ofFirstVersion()
         .warningOfSeries(TrainingPlan.of(run, 0), next.runs())
         .ifPresent(out::println);
@@ -308,11 +308,22 @@ public final class RunStarter {
     return lost;
   }
 
-  private void tell(Plan plan) {
+  private void tell(Plan plan, Overrides given) {
     plan.diagnostics().stream().filter(told::add).forEach(out::println);
-    KnownFeatures.ofFirstVersion().warnings(plan.definition()).stream()
+    KnownFeatures.ofFirstVersion()
+        .warnings(plan.definition(), other -> canPlan(given.replacing(other)))
+        .stream()
         .filter(told::add)
         .forEach(out::println);
+  }
+
+  private boolean canPlan(Overrides given) {
+    try {
+      var _ = RunPlanner.plan(given, facts);
+      return true;
+    } catch (UserError _) {
+      return false;
+    }
   }
 
   private Optional<TrainingPlan> publish(

@@ -67,7 +67,7 @@ class NewerRunTest extends CoalitionStory {
     awaitAbsent("policy", "north", "the partner needs a newer Coppice");
     assertThat(log.state(log.find(Optional.of("policy")).orElseThrow()).agents()).isEmpty();
 
-    assertThat(command("run list")).contains("plain", "policy", needsNewer("setting"));
+    assertThat(command("run list")).contains("plain", needsNewer("policy"), needsNewer("setting"));
     assertThat(command("run list --json")).contains(needsNewer("setting"));
     CommandRun all = attempt("audit verify");
     assertThat(all.exitCode()).isOne();
@@ -78,6 +78,7 @@ class NewerRunTest extends CoalitionStory {
         List.of(
             "run status",
             "run status setting",
+            "result setting",
             "audit verify setting",
             "audit export setting --out " + directory.resolve("bundle"),
             "model export --out " + directory.resolve("model.onnx"),
@@ -87,6 +88,7 @@ class NewerRunTest extends CoalitionStory {
       assertThat(refused.err()).as(words).contains(needsNewer("setting"));
     }
 
+    assertThat(command("run status policy")).contains(needsNewer("policy"));
     command("run finish policy");
     assertThat(start("--run next --from plain --rounds 2")).doesNotContain("newer");
     awaitEnd("next");

@@ -7,10 +7,12 @@ import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
 import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.RunCatalogue;
+import io.coppice.run.settings.KnownFeatures;
 import io.coppice.run.settings.TrainingPlans;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -45,7 +47,10 @@ final class RunListCommand extends Subcommand {
         out.println("The log has no run yet.");
       } else {
         new StatusText(out).print(runs);
-        refused.forEach(run -> out.println(run.sentence()));
+        Stream.concat(
+                refused.stream(),
+                runs.stream().flatMap(view -> KnownFeatures.refusal(view.run()).stream()))
+            .forEach(run -> out.println(run.sentence()));
       }
     }
   }

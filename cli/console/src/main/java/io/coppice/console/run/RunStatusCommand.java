@@ -5,6 +5,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
+import io.coppice.run.settings.KnownFeatures;
 import io.coppice.run.view.AgentStatus;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;
@@ -57,6 +58,7 @@ final class RunStatusCommand extends Subcommand {
         out.println(status.toPrettyString());
       } else {
         new StatusText(out).print(view, round, Instant.now(), verbose);
+        KnownFeatures.refusal(view.run()).ifPresent(why -> out.println(why.sentence()));
         log.hostFaults().forEach(out::println);
       }
     }

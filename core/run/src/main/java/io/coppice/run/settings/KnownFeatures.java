@@ -8,6 +8,7 @@ import io.coppice.protocol.log.RefusedRun;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
+import io.coppice.run.SettingType;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.schemas.NewerRecordException;
 import io.coppice.schemas.NewerSchema;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.avro.Schema;
 import org.apache.avro.message.RawMessageEncoder;
@@ -30,9 +32,13 @@ import org.apache.avro.specific.SpecificData;
  * What one version of Coppice knows of a run's definition. A run that uses more needs a newer one.
  *
  * @param schema that version's schema of a definition
- * @param names the algorithms, built-in networks and policies that it has
+ * @param names the algorithms, built-in networks and policies that it has, the most useful first
  */
 public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> names) {
+
+  /** These options take precedence over {@code --set}. */
+  private static final Map<Setting<?>, String> OPTIONS =
+      Map.of(Settings.NETWORK, "--model ", Settings.POLICY, "--pruning ");
 
   private static final KnownFeatures INSTALLED =
       new KnownFeatures(
@@ -48,13 +54,13 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
         ReleasedSchemas.firstRun(),
         Map.of(
             Settings.ALGORITHM,
-            words("dpsgd dpsgd-table fedavg fedavg-table histograms solve"),
+            words("fedavg-table dpsgd-table solve fedavg dpsgd histograms"),
             Settings.NETWORK,
             words(
-                "conv1d conv2 conv2-paper conv4 lenet5 logistic medium mlp resnet18 shallow tabular"
-                    + " tiny vgg11 vgg11-paper"),
+                "tiny lenet5 conv1d tabular shallow mlp logistic medium conv2 conv2-paper conv4"
+                    + " resnet18 vgg11 vgg11-paper"),
             Settings.POLICY,
-            words("magnitude none probe prunefl surgeon units")));
+            words("probe magnitude units surgeon prunefl none")));
   }
 
   private static List<String> words(String text) {
@@ -80,16 +86,28 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
     Failures.throwIf(refusal(run), RefusedRun::error);
   }
 
-  /** For the operator: each reason why partners with this version cannot take part in a run. */
-  public List<Diagnostic> warnings(TrainingRun run) {
-    return usedBeyond(run).stream()
-        .map(
-            used ->
-                setting(used)
-                    .map(setting -> warning(setting.key(), "use " + option(setting, used, run)))
-                    .orElseGet(() -> warning(used.toString(), "upgrade them")))
-        .distinct()
-        .toList();
+  /**
+   * For the operator: each reason why partners with this version cannot take part in a run.
+   *
+   * @param fits whether the run can also be planned with a {@code KEY=VALUE}
+   */
+  public List<Diagnostic> warnings(TrainingRun run, Predicate<String> fits) {
+    return usedBeyond(run).stream().map(used -> warning(used, run, fits)).distinct().toList();
+  }
+
+  private Diagnostic warning(Addition used, TrainingRun run, Predicate<String> fits) {
+    Optional<Setting<?>> setting = setting(used);
+    Optional<String> option =
+        setting.flatMap(
+            own ->
+                knownValues(own, used, run)
+                    .filter(value -> fits.test(own.key() + "=" + value))
+                    .findFirst()
+                    .map(value -> OPTIONS.getOrDefault(own, "--set " + own.key() + "=") + value));
+    return warning(
+        setting.map(Setting::key).orElse(used.field())
+            + used.value().map(value -> " " + SettingType.word(value)).orElse(""),
+        option.map("use %s instead"::formatted).orElse("they must upgrade"));
   }
 
   /** Like {@link #warnings}, for the earlier runs of a series, which partners verify, too. */
@@ -160,30 +178,32 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
     return Settings.ALL.stream().filter(one -> one.field().equals(used.field())).findFirst();
   }
 
-  /** The schema's default of an added field is the earlier behaviour. */
-  private String option(Setting<?> setting, Addition used, TrainingRun run) {
-    String set = "--set " + setting.key() + "=";
+  /** The values that avoid an addition. An added field's default is the earlier behaviour. */
+  private Stream<String> knownValues(Setting<?> setting, Addition used, TrainingRun run) {
     if (names.containsKey(setting)) {
-      return set + "NAME with one of " + String.join(", ", names.get(setting));
+      return names.get(setting).stream();
     }
-    Schema.Field field = field(used.value().isEmpty() ? run.getSchema() : schema, used.field());
-    Schema type = field.schema();
     TrainingRun earlier = RecordCopies.of(run);
-    setting.set(
-        earlier,
-        field.hasDefaultValue()
-            ? SpecificData.get().getDefaultValue(field)
-            : SpecificData.get().createEnum(type.getEnumSymbols().getFirst(), type));
-    return set + setting.text(earlier).orElse("none");
+    Schema.Field field = field(used.value().isEmpty() ? run.getSchema() : schema, used.field());
+    Schema type = withoutNull(field.schema());
+    Stream<Object> values =
+        used.value().isEmpty()
+            ? Stream.of(field).map(SpecificData.get()::getDefaultValue)
+            : type.getEnumSymbols().stream().map(name -> SpecificData.get().createEnum(name, type));
+    return values.map(
+        value -> {
+          setting.set(earlier, value);
+          return setting.text(earlier).orElse("none");
+        });
+  }
+
+  private static Schema withoutNull(Schema type) {
+    return type.isUnion() ? type.getTypes().getLast() : type;
   }
 
   private static Schema.Field field(Schema record, String path) {
     String[] parts = path.split("\\.", 2);
     Schema.Field field = record.getField(parts[0]);
-    if (parts.length == 1) {
-      return field;
-    }
-    return field(
-        field.schema().isUnion() ? field.schema().getTypes().getLast() : field.schema(), parts[1]);
+    return parts.length == 1 ? field : field(withoutNull(field.schema()), parts[1]);
   }
 }

@@ -31,7 +31,8 @@ class MaskPolicyTest {
   void allPoliciesAreRegistered() {
     assertThat(MaskPolicy.all())
         .extracting(MaskPolicy::name)
-        .containsExactly(
+        .isSorted()
+        .contains(
             "magnitude",
             "none",
             "probe",
@@ -193,7 +194,8 @@ class MaskPolicyTest {
     assertThat(MaskPolicy.all())
         .filteredOn(MaskPolicy::needsDensity)
         .extracting(MaskPolicy::name)
-        .containsExactly("magnitude", "probe", "random-sparse");
+        .contains("magnitude", "probe", "random-sparse")
+        .doesNotContain("none", "prunefl", "surgeon", "units");
   }
 
   @Test

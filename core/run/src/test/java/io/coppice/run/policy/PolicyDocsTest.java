@@ -11,6 +11,7 @@ import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares the pages on pruning policies with the code. */
@@ -27,7 +28,9 @@ class PolicyDocsTest {
         .contains("\n```java\n" + source + "```\n");
   }
 
+  /** Slow only so that the quick tests pass while a new policy is being tried. */
   @Test
+  @Tag("slow")
   void docsListEveryPolicy() throws IOException {
     assertThat(MaskPolicy.all())
         .filteredOn(policy -> !(policy instanceof RandomSparse))

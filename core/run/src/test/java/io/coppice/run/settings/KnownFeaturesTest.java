@@ -64,8 +64,8 @@ class KnownFeaturesTest {
 
   @Test
   void aRunThatUsesNothingNewGetsNoWarning() throws IOException {
-    assertThat(FIRST.warnings(run)).isEmpty();
-    assertThat(without("weightDecay").warnings(run)).isEmpty();
+    assertThat(FIRST.warnings(run, _ -> true)).isEmpty();
+    assertThat(without("weightDecay").warnings(run, _ -> true)).isEmpty();
     assertThat(KnownFeatures.refusal(RunDefinition.stated(run, 0))).isEmpty();
   }
 
@@ -79,23 +79,27 @@ class KnownFeaturesTest {
   void aWarningNamesTheOptionThatAvoidsIt(String addition, String option) throws IOException {
     run.setMaxSize(50_000L);
     run.getPruning().setImportance(ImportanceRounds.LAST_ROUND);
-    assertThat(texts(without(addition).warnings(run)))
+    assertThat(texts(without(addition).warnings(run, _ -> true)))
         .singleElement()
         .asString()
         .contains("needs a newer Coppice")
-        .endsWith("use --set " + option + ".");
+        .endsWith("use --set " + option + " instead.");
   }
 
   @ParameterizedTest
-  @CsvSource({"algorithm, fedavg", "model.network, lenet5", "pruning.policy, probe"})
-  void anUnknownNameNeedsANewerCoppice(String key, String known) {
+  @CsvSource({
+    "algorithm, --set algorithm=fedavg",
+    "model.network, --model mlp",
+    "pruning.policy, --pruning units"
+  })
+  void anUnknownNameNeedsANewerCoppice(String key, String option) {
     Setting<?> setting = Settings.find(key).orElseThrow();
     setting.set(run, "later");
     run.setPrivacy(privacy());
-    assertThat(texts(FIRST.warnings(run)))
+    assertThat(texts(FIRST.warnings(run, other -> other.matches(".*=(fedavg|mlp|units)"))))
         .singleElement()
         .asString()
-        .contains("--set " + key + "=NAME", known);
+        .contains("uses " + key + " later", "use " + option + " instead");
     assertThat(KnownFeatures.refusal(RunDefinition.stated(run, 0)).orElseThrow().sentence())
         .startsWith("Run a needs a newer Coppice")
         .contains(setting.field() + " later");
@@ -105,7 +109,7 @@ class KnownFeaturesTest {
   void agentsOfAnOpenRunDoNotNeedItsPolicy() {
     run.getPruning().setPolicy("later");
     assertThat(TrainingPlans.partnersRefusal(RunDefinition.stated(run, 0), () -> null)).isEmpty();
-    assertThat(FIRST.warnings(run)).isEmpty();
+    assertThat(FIRST.warnings(run, _ -> true)).isEmpty();
   }
 
   @Test
