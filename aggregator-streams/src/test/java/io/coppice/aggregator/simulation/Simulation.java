@@ -13,7 +13,7 @@ import io.coppice.audit.Verification;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.DecisionUpload;
 import io.coppice.schemas.RejectedRecord;
 import io.coppice.schemas.RunAction;

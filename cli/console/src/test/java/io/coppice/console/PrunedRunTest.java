@@ -13,7 +13,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;

@@ -11,7 +11,7 @@ import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.LedgerEntry;

@@ -7,7 +7,7 @@ import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RunFinished;

@@ -23,7 +23,7 @@ import io.coppice.learning.training.Blend;
 import io.coppice.run.RunModel;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.TrainedModels;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.InMemoryRegistry;

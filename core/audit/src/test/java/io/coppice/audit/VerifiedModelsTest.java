@@ -8,7 +8,7 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.records.MemoryEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.LedgerEntry;

@@ -20,7 +20,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.validation.ValidationScore;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;

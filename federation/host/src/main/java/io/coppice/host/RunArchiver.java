@@ -15,7 +15,7 @@ import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordSource;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunArchived;
 import io.coppice.schemas.Topic;

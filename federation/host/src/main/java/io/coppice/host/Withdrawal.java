@@ -8,7 +8,7 @@ import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.relay.Coalition;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;

@@ -6,7 +6,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.RunContext;
 import io.coppice.schemas.Signatures;

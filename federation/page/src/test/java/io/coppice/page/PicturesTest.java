@@ -10,7 +10,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.testing.Repository;
 import java.awt.image.BufferedImage;
 import java.awt.image.DataBuffer;

@@ -14,7 +14,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.RunView;
 import io.coppice.service.PeriodicTasks;

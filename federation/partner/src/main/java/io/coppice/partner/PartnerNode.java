@@ -36,7 +36,7 @@ import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.protocol.relay.Traffic;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Partner;
 import io.coppice.service.PeriodicTasks;

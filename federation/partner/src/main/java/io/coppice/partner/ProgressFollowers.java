@@ -8,7 +8,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.protocol.relay.Traffic;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RoundClock;
 import io.coppice.run.view.TimeLeft;
 import io.coppice.schemas.LogKeys;

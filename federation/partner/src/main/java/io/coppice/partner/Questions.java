@@ -25,7 +25,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.KeyWords;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Partner;
 import java.time.Duration;
 import java.util.Collection;

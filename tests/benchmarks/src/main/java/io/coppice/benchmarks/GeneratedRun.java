@@ -20,7 +20,7 @@ import io.coppice.protocol.privacy.RunKeys;
 import io.coppice.protocol.privacy.Unblinder;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.MaskRecords;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Basis;
 import io.coppice.schemas.Blinding;
 import io.coppice.schemas.ContentDigest;

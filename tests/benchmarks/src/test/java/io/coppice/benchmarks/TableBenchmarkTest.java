@@ -10,7 +10,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -9,7 +9,7 @@ import io.coppice.partner.Question;
 import io.coppice.partner.trainer.Nd4jTrainer;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.testing.Await;
 import io.coppice.testing.ShownOutput;
 import java.io.IOException;

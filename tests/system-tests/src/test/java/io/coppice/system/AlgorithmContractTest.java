@@ -35,7 +35,7 @@ import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.ModelFold;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;

@@ -3,7 +3,7 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.FreePorts;
 import io.coppice.testing.Repository;

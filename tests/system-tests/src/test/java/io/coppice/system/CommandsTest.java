@@ -9,7 +9,7 @@ import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.RecordCursor;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RunAction;

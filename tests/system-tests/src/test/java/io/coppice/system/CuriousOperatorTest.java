@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.system.Machine.Command;
 import java.io.IOException;
 import java.nio.file.Files;

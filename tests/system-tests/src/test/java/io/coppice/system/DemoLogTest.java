@@ -15,7 +15,7 @@ import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.protocol.log.TransactionalWriter;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ContentDigest;

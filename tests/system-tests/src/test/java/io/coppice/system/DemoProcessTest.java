@@ -11,7 +11,7 @@ import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.engine.kernels.Kernels;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.keys.KeyFile;
 import io.coppice.schemas.keys.PublicKeys;

@@ -14,7 +14,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.LogRecord;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RoundClosed;

@@ -10,7 +10,7 @@ import io.coppice.partner.models.LocalBaseline;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.RunFinished;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Await;

@@ -20,7 +20,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningService;
 import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.Signatures;

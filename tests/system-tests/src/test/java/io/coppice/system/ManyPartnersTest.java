@@ -18,7 +18,7 @@ import io.coppice.relay.Coalition;
 import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Partner;
 import io.coppice.schemas.Signatures;

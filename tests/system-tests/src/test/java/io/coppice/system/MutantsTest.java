@@ -7,7 +7,7 @@ import io.coppice.protocol.log.LogPosition;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.RunFollower;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Participation;
 import io.coppice.schemas.RecordMutator.Mutant;

@@ -7,7 +7,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.Topic;

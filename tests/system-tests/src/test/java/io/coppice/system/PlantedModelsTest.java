@@ -16,7 +16,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.ContinuedModel;
 import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;

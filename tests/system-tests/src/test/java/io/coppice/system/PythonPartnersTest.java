@@ -21,7 +21,7 @@ import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.AgentAbsent;

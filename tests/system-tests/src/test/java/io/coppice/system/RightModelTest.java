@@ -10,7 +10,7 @@ import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.EvaluationRecords;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Await;
 import java.io.IOException;

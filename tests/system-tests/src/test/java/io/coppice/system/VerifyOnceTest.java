@@ -10,7 +10,7 @@ import io.coppice.relay.RelayServer;
 import io.coppice.relay.RelayServer.Endpoint;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.Await;

@@ -12,7 +12,7 @@ import io.coppice.common.HttpPort.Answer;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.pruning.service.PruningProgram;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.ConfluentSchemaRegistry;
 import io.coppice.schemas.LedgerEntry;

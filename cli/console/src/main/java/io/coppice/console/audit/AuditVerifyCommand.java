@@ -24,7 +24,7 @@ import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.nio.file.Path;

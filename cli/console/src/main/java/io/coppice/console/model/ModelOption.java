@@ -16,7 +16,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunView;

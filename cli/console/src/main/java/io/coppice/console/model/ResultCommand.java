@@ -25,7 +25,7 @@ import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.run.view.PruningSavings;

@@ -8,7 +8,7 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Parameters;

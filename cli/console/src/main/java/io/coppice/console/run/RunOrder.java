@@ -6,7 +6,7 @@ import io.coppice.host.RunControl;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.relay.Coalition;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.RunAction;
 import io.coppice.schemas.RunStopped;

@@ -5,7 +5,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
 import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
-import io.coppice.run.settings.KnownFeatures;
+import io.coppice.run.plans.KnownFeatures;
 import io.coppice.run.view.AgentStatus;
 import io.coppice.run.view.OpenRound;
 import io.coppice.run.view.RunJson;

@@ -27,7 +27,7 @@ import io.coppice.run.AgentData;
 import io.coppice.run.Algorithm;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PrivacyGuarantee;

@@ -37,7 +37,7 @@ import io.coppice.run.LogData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.model.InitialModel;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.CheckpointShard;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.audit.RunVerifier;
 import io.coppice.audit.Verification;
 import io.coppice.common.user.UserError;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.Digests;
 import io.coppice.schemas.Topic;
 import io.coppice.testing.LaterVersion;
@@ -91,9 +91,6 @@ class NewerBundleTest {
     assertNeedsNewer("training.mixup");
     export(Topic.RUNS, LaterVersion::useLoss);
     assertNeedsNewer("loss FOCAL");
-    export(Topic.RUNS, run -> ((GenericRecord) run.get("pruning")).put("policy", "later"));
-    assertThatThrownBy(this::verify)
-        .hasMessageContainingAll("needs a newer Coppice", "pruning.policy later");
     export(Topic.ROUNDS, LaterVersion::useEvent);
     assertNeedsNewer("event RunPaused");
   }

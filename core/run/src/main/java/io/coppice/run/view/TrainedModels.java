@@ -6,7 +6,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RunModels;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import java.util.List;
 
 /**

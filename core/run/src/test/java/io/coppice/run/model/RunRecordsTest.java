@@ -12,7 +12,7 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TestRecords;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.AgentAccepted;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.CheckpointShard;

@@ -7,7 +7,7 @@ import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.LogReader;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.Topic;
 import io.coppice.service.RestartingWorker;

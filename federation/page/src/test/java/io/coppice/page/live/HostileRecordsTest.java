@@ -9,7 +9,7 @@ import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.Absence;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AbsenceReason;

@@ -13,7 +13,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.Metrics;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.run.view.RoundProgress;

@@ -21,7 +21,7 @@ import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.Assessment;
 import io.coppice.run.view.PruningSavings;
 import io.coppice.run.view.RunStatus;

@@ -19,7 +19,7 @@ import io.coppice.run.Device;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldedRound;
-import io.coppice.run.settings.TrainingPlans;
+import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.AbsenceReason;
 import io.coppice.schemas.EarlierRound;

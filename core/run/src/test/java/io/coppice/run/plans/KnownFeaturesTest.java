@@ -1,4 +1,4 @@
-package io.coppice.run.settings;
+package io.coppice.run.plans;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -12,6 +12,7 @@ import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ImportanceRounds;
 import io.coppice.schemas.ModelDefinition;

@@ -1,4 +1,4 @@
-package io.coppice.run.settings;
+package io.coppice.run.plans;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
@@ -10,6 +10,7 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.settings.Settings;
 import io.coppice.schemas.NewerRecordException;
 import io.coppice.schemas.NewerSchema;
 import io.coppice.schemas.NewerSchema.Addition;

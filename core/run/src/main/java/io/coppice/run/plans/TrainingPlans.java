@@ -1,4 +1,4 @@
-package io.coppice.run.settings;
+package io.coppice.run.plans;
 
 import io.coppice.common.Buffers;
 import io.coppice.common.Failures;
@@ -10,6 +10,7 @@ import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.log.RunCatalogue;
 import io.coppice.run.Problem;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.settings.DefinitionValidator;
 import io.coppice.schemas.CheckpointShard;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;

@@ -1,0 +1,2 @@
+/** Finds the runs of a log that this version can work with, and says why it refuses the others. */
+package io.coppice.run.plans;
