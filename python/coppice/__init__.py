@@ -5,7 +5,7 @@ import functools
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
 
@@ -44,6 +44,9 @@ def join(
         node_config: Config | None = None,
         run: str | None = None,
         open_runs: bool = False,
+        noise: Literal["required", "optional"] | None = None,
+        one_per_person: bool = False,
+        trust_operator: bool | None = None,
         max_epsilon: float | str | None = None,
         keeper: bool | None = None,
         quorum: int | str | None = None,
@@ -74,9 +77,14 @@ def join(
         run: The id of the run whose weights you want.
         open_runs: Also takes part in runs that are not private. There, everybody can read your updates. Never use
             the same data in open and private runs, because that can expose the other partners, too.
-        max_epsilon: How much all runs with differential privacy together may reveal about one sample, such as 8 or
-            "none". With "8 always", you also stay away from runs without noise. Later starts remember it. By default,
-            you join runs without noise, and are asked for a budget when a run with noise needs one.
+        noise: Whether runs need differential privacy. Without it, sums can reveal samples. Later starts remember it,
+            but "optional" only for this kind of data. By default, you are asked.
+        one_per_person: Confirms that each sample is from a different person, or from nobody. Runs with differential
+            privacy need that. Later starts remember it for this kind of data. By default, you are asked.
+        trust_operator: Lets the operator choose settings without asking you. Without noise, crafted ones can show
+            whole samples. Later starts remember it, also those of 'coppice join'. By default, you are asked.
+        max_epsilon: How much all runs with differential privacy together may reveal about one person; by default 8.
+            "8 always" also requires noise. "none" sets no limit, and makes noise optional. Later starts remember it.
         keeper: False runs no keeper in new runs. That saves traffic, but you rely on the other keepers. Later starts
             remember it.
         quorum: Accepts runs without noise that continue with only so many partners, although others may then learn
@@ -96,18 +104,36 @@ def join(
         KeyboardInterrupt: After Ctrl-C. But if your run is finished, and you only stay for others, Ctrl-C returns.
     """
     _check_one_process()
+    if noise not in (None, "required", "optional"):
+        raise Refused(f'noise is {noise!r}; it must be "required" or "optional".')
+    if trust_operator not in (None, True, False) or one_per_person not in (True, False):  # "no" would be true
+        raise Refused("trust_operator and one_per_person must be True or False.")
     trainer = _trainer_for(model, data, loss, step, device, test, client, run_config, node_config, train)
-    takes_few = open_runs or max_epsilon is not None  # differential privacy must not tell 49 samples from 50
     if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
-    if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:  # before others wait
-        raise Refused(f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}.")
+    too_few = None  # a first start ends with it, before others wait
+    takes_few = open_runs or max_epsilon is not None or noise == "required"
+    if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:
+        too_few = f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}."
     with _restored_if_suspect(model):
         return Bridge(trainer).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
             ownLoop=train is not None or client is not None, buffers=list(trainer.buffers),
+            kind=None if data is None else _kind_of(data), tooFew=too_few, noise=noise,
+            onePerPerson=bool(one_per_person),
+            trustOperator=None if trust_operator is None else str(bool(trust_operator)),
             keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
+
+
+def _kind_of(data: "Dataset[Any] | Table") -> str | None:
+    """Names the kind of data by the shape of an input, so that an answer about images covers no table."""
+    if isinstance(data, Table):
+        return "TABLE"
+    sample = data[0]
+    inputs = sample[0] if isinstance(sample, (tuple, list)) and sample else sample
+    axes = len(getattr(inputs, "shape", ()))
+    return (None, "UNNAMED_ROWS", "SIGNALS", "IMAGES")[min(axes, 3)]
 
 
 def simulate(

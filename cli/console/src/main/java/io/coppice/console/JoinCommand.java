@@ -79,6 +79,9 @@ final class JoinCommand extends Subcommand {
   @Option(names = "--no-people")
   private boolean confirmsNoPeople;
 
+  @Option(names = "--one-per-person")
+  private boolean confirmsOnePerPerson;
+
   @Option(names = "--partners", paramLabel = "FILE")
   private Path partnerList;
 
@@ -254,6 +257,9 @@ final class JoinCommand extends Subcommand {
     }
     if (partnerList != null) {
       partner.partners(givenList());
+    }
+    if (confirmsOnePerPerson) {
+      partner.confirmOnePerPerson();
     }
     return confirmsNoPeople ? partner.confirmNoPeople() : partner;
   }

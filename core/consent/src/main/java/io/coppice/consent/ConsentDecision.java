@@ -30,6 +30,10 @@ public sealed interface ConsentDecision {
   enum Subject {
     /** The run's set of partners. Their keys may have to be compared. */
     PARTNERS,
+    /** Whether runs need differential privacy. */
+    NOISE,
+    /** Whether each sample is from a different person. */
+    PEOPLE,
     /** Anything else on the run's {@link ConsentForm}. */
     FORM,
     /** A higher limit for the privacy budget. */

@@ -264,6 +264,9 @@ public final class ConsentForm {
     if (yes && !concerns.contains(Concern.SETTINGS)) {
       runs = runs.withUnseenSettings(run);
     }
+    if (yes && needsException()) {
+      runs = runs.withException(run);
+    }
     return state.with(runs.withAnswer(run, yes));
   }
 

@@ -21,6 +21,7 @@ import io.coppice.schemas.Partner;
 import java.nio.ByteBuffer;
 import java.time.LocalDate;
 import java.time.ZoneId;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -155,6 +156,11 @@ public final class ConsentPolicy {
             && (facts instanceof RunFacts.Data || facts instanceof RunFacts.Update);
     if (!isCharged) { // most steps change nothing, and need no writable disk
       ConsentState now = state();
+      if (facts instanceof RunFacts.Review
+          && run.hasDifferentialPrivacy()
+          && now.terms().hasGaps()) {
+        now = now.with(store.budget()); // it shows whether the run has begun
+      }
       ConsentDecision decision = ConsentRules.decide(run, now, facts);
       if (decision.state().equals(now)) {
         return decision;
@@ -281,7 +287,25 @@ public final class ConsentPolicy {
         home.limit().map(PrivacyBudget.Limit::epsilon).orElse((double) NoiseTerms.DEFAULT_LIMIT),
         store.budget().releasing(id -> !open.contains(id)).common(isPerPerson),
         isPerPerson,
-        home.runsKeeper());
+        home.runsKeeper(),
+        remarks());
+  }
+
+  /** What {@code run start} must know to name this partner's obstacles. */
+  public Set<NoiseTerms.Remark> remarks() {
+    PartnerHome home = home().orElseThrow();
+    DataAnswers answers = new DataAnswers(home);
+    Set<NoiseTerms.Remark> remarks = EnumSet.noneOf(NoiseTerms.Remark.class);
+    if (answers.lacksPeople()) {
+      remarks.add(NoiseTerms.Remark.LACKS_PEOPLE);
+    }
+    if (answers.use().filter(use -> use.reader() == DataUse.Reader.OWN_LOOP).isPresent()) {
+      remarks.add(NoiseTerms.Remark.OWN_LOOP);
+    }
+    if (home.hasLostTrust()) {
+      remarks.add(NoiseTerms.Remark.TRUST_ENDED);
+    }
+    return remarks;
   }
 
   /** Whether the owner has agreed to a run's partners, keepers, preprocessing and epsilon. */

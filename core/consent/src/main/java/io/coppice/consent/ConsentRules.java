@@ -62,11 +62,16 @@ public final class ConsentRules {
   private Optional<ConsentDecision> check(RunFacts facts) {
     return switch (facts) {
       case RunFacts.Review _ ->
-          coalition().or(this::withdrawal).or(this::answeredRun).or(this::answeredPreprocessing);
+          coalition()
+              .or(this::withdrawal)
+              .or(this::gaps)
+              .or(this::answeredRun)
+              .or(this::answeredPreprocessing);
       case RunFacts.Start start -> coalition().or(() -> recipe(start));
       case RunFacts.Data data ->
           check(data.start())
               .or(this::withdrawal)
+              .or(this::gaps)
               .or(() -> use(data))
               .or(
                   () ->
@@ -77,6 +82,8 @@ public final class ConsentRules {
       case RunFacts.Cohort(int people) -> cohort(people);
       case RunFacts.Update(int round, var keepers) ->
           withdrawal()
+              .or(this::gaps)
+              .or(this::newDemandForNoise)
               .or(this::unkept)
               .or(this::quorum)
               .or(() -> roundKeepers(round, keepers))
@@ -403,6 +410,28 @@ public final class ConsentRules {
         AbsenceReason.CONSENT,
         "You stay out of run %s: you have withdrawn your consent.",
         run.id());
+  }
+
+  /** Waits for the owner's answers about its data. Open runs need an explicit option anyway. */
+  private Optional<ConsentDecision> gaps() {
+    boolean isNew =
+        run.hasDifferentialPrivacy() ? !state.budget().hasSpent(run) : !state.runs().allows(run);
+    if (terms.has(Terms.Gap.NOISE_SINCE_UPGRADE) && run.isPrivate() && isNew) {
+      return ask(unanswered("said whether runs need differential privacy"), Subject.NOISE);
+    }
+    boolean lacksPeople =
+        terms.has(Terms.Gap.PEOPLE) || (terms.has(Terms.Gap.PEOPLE_SINCE_UPGRADE) && isNew);
+    // Histograms before a training without noise promise nothing that the training would keep.
+    return lacksPeople && run.hasDifferentialPrivacy() && !run.preparesNoiselessTraining()
+        ? ask(unanswered("said that each sample is from a different person"), Subject.PEOPLE)
+        : Optional.empty();
+  }
+
+  /** Stops a run without noise that has begun, unless the owner has made an exception for it. */
+  private Optional<ConsentDecision> newDemandForNoise() {
+    return run.hasDifferentialPrivacy() || state.runs().isException(run)
+        ? Optional.empty()
+        : requiredNoise();
   }
 
   /**

@@ -60,9 +60,6 @@ public final class LocalDataSource implements PartnerData {
 
   private static final String NOT_READ = "Your data have not been read yet.";
 
-  private static final String ONE_PERSON_PER_ROW =
-      "Each row counts as one person, so a person with several rows is protected less. To group them, use a table with a column that identifies people.";
-
   /**
    * The lock for reading the files and updating their {@linkplain #stamp stamps}, the hashes that
    * reveal changes.
@@ -248,9 +245,6 @@ public final class LocalDataSource implements PartnerData {
     String columns =
         data.kind().hasColumnNames() ? " with " + Figures.count(data.channels(), "column") : "";
     say.info(path + ": " + Figures.count(data.size(), "sample") + columns);
-    if (data.kind() == DataKind.UNNAMED_ROWS) {
-      say.info(ONE_PERSON_PER_ROW);
-    }
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
     tellWaiting("The next run", chosen, usable, say);
@@ -633,8 +627,7 @@ public final class LocalDataSource implements PartnerData {
 
   private synchronized Dataset describe(TrainingPlan run, Dataset data, Dataset fitted) {
     if (!run.preparesNoiselessTraining()) {
-      about(run)
-          .info(data.kind() == DataKind.UNNAMED_ROWS ? ONE_PERSON_PER_ROW : fitted.aboutRecords());
+      about(run).info(fitted.aboutRecords());
     }
     news(data, fitted).forEach(about(run));
     return fitted;

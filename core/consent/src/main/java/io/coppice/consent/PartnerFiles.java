@@ -34,13 +34,22 @@ public final class PartnerFiles {
   /** Exists while consent is withdrawn. It is empty, so that it can be created on a full disk. */
   public static final String WITHDRAWN = "withdrawn";
 
-  /** Whether the operator may supply networks and initial weights. */
+  /** Whether the operator may supply networks and initial weights, whatever reads the data. */
   public static final String ANY_NETWORK = "any-network.json";
 
   /** Whether the operator may choose any training settings. */
   public static final String ANY_RECIPE = "any-recipe.json";
 
-  /** The consent to training with the owner's own loop. */
+  /** Whether the operator may supply the initial weights of the owner's own network. */
+  public static final String TRAINER_WEIGHTS = "trainer-weights.json";
+
+  /** Whether {@link EarlierConsent} has ended the owner's trust, and no answer has come since. */
+  public static final String TRUST_ENDED = "trust-ended.json";
+
+  /** Marks that {@link EarlierConsent} has nothing left to migrate. */
+  public static final String MIGRATED = "consent-migrated";
+
+  /** The consent to the owner's own loop, from before {@link #DATA_ANSWERS}. */
   public static final String OWN_LOOP = "own-loop.json";
 
   /** The names of the network's buffers that the owner has agreed to send. */
@@ -61,7 +70,16 @@ public final class PartnerFiles {
   /** The kind of data for which the owner has given its general consent. */
   public static final String AGREED_KIND = "agreed-kind.json";
 
-  /** Whether runs need differential privacy. */
+  /** The {@link DataUse} of the data, as they were last read. */
+  public static final String DATA_USE = "data-use.json";
+
+  /** The titles by which a table is recognised in its later exports. */
+  public static final String TABLE_TITLES = "table-titles.json";
+
+  /** The answers that hold only for one {@link DataUse}. */
+  public static final String DATA_ANSWERS = "data-answers.json";
+
+  /** Whether runs need differential privacy. A no counts only with {@link #DATA_ANSWERS}. */
   public static final String NOISE = "noise.json";
 
   /** Whether the owner runs a keeper in new runs. Without this file, the owner does. */

@@ -29,6 +29,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyPair;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -268,7 +269,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /** Whether runs may start from unverified weights that the operator supplies. */
   public boolean trustsOperatorWeights() {
-    return answer(PartnerFiles.ANY_NETWORK).orElse(false);
+    return answer(PartnerFiles.ANY_NETWORK).orElse(false)
+        || (answer(PartnerFiles.TRAINER_WEIGHTS).orElse(false)
+            && new DataAnswers(this).use().filter(use -> use.files().isEmpty()).isPresent());
   }
 
   /** Whether the owner is willing to run a keeper in new runs. */
@@ -302,11 +305,24 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     QuorumConsent quorums =
         read(PartnerFiles.QUORUMS, QuorumConsent.class).orElse(QuorumConsent.NONE);
     return new Terms(
-        Optional.of(new Terms.Owner(partner, runsKeeper(), quorums, partnerList().isPresent())),
+        Optional.of(
+            new Terms.Owner(partner, runsKeeper(), quorums, partnerList().isPresent(), gaps())),
         allowsOpenRuns ? Terms.Runs.ALL : Terms.Runs.PRIVATE,
         weights,
         trustsRecipes,
         limit());
+  }
+
+  private Set<Terms.Gap> gaps() {
+    DataAnswers answers = new DataAnswers(this);
+    Set<Terms.Gap> gaps = EnumSet.noneOf(Terms.Gap.class);
+    if (isNoiseOverdue()) {
+      gaps.add(Terms.Gap.NOISE_SINCE_UPGRADE);
+    }
+    if (answers.lacksPeople()) {
+      gaps.add(answers.predateQuestions() ? Terms.Gap.PEOPLE_SINCE_UPGRADE : Terms.Gap.PEOPLE);
+    }
+    return gaps;
   }
 
   /**
@@ -316,36 +332,69 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   public void rememberTrust(boolean trustsOperator) {
     remember(PartnerFiles.ANY_NETWORK, trustsOperator);
     remember(PartnerFiles.ANY_RECIPE, trustsOperator);
+    noteTrustSettled();
+  }
+
+  /** Whether an upgrade has ended the owner's trust in the operator, and no answer came since. */
+  public boolean hasLostTrust() {
+    return answer(PartnerFiles.TRUST_ENDED).orElse(false);
+  }
+
+  public void noteTrustSettled() {
+    delete(PartnerFiles.TRUST_ENDED);
   }
 
   /**
-   * Returns whether the owner requires differential privacy. Only owners of tabular data are asked
-   * that. An owner who has confirmed {@code people: none} need not answer, while that confirmation
-   * lasts.
+   * Returns whether the owner requires differential privacy for the present data. An owner who has
+   * confirmed {@code people: none} need not answer, while that confirmation lasts.
    */
   public Need noise() {
-    return storedNoise()
-        .map(need -> need == Need.UNANSWERED && waivesNoise() ? Need.OPTIONAL : need)
-        .orElseGet(
-            () ->
-                storedLimit().filter(PrivacyBudget.Limit::always).isPresent()
-                    ? Need.REQUIRED
-                    : Need.OPTIONAL);
+    Need stored =
+        storedNoise()
+            .or(() -> storedLimit().filter(PrivacyBudget.Limit::always).map(_ -> Need.REQUIRED))
+            .orElse(Need.OPTIONAL);
+    if (stored == Need.REQUIRED) {
+      return stored;
+    }
+    DataAnswers answers = new DataAnswers(this);
+    boolean isWaived =
+        waivesNoise() || answers.use().map(answers::waivesNoise).orElse(stored == Need.OPTIONAL);
+    return isWaived ? Need.OPTIONAL : Need.UNANSWERED;
   }
 
-  private Optional<Need> storedNoise() {
+  /** Whether an earlier version has let these data train without noise, and has never asked. */
+  private boolean isNoiseOverdue() {
+    return new DataAnswers(this).predateQuestions()
+        && storedNoise().orElse(Need.OPTIONAL) == Need.OPTIONAL
+        && noise() == Need.UNANSWERED;
+  }
+
+  Optional<Need> storedNoise() {
     return read(PartnerFiles.NOISE, Noise.class)
         .map(Noise::need)
         .or(() -> EarlierRefusals.noise(this));
   }
 
-  private <T> Optional<T> read(String question, Class<T> type) {
+  <T> Optional<T> read(String question, Class<T> type) {
     String ifDeleted = "this answer is forgotten, even a refusal, and you may not be asked again";
     return UserError.reading(() -> readJson(question, type, ifDeleted));
   }
 
+  /** Stores whether runs need differential privacy. A no holds only for the present data. */
   public void rememberNoise(boolean isRequired) {
+    rememberNoise(isRequired, new DataAnswers(this).use());
+  }
+
+  /** Stores an answer about a certain use, because the data may change during a question. */
+  public void rememberNoise(boolean isRequired, Optional<DataUse> about) {
+    DataAnswers answers = new DataAnswers(this);
+    if (!isRequired) {
+      about.ifPresent(use -> answers.allow(DataAnswers.Permission.NO_NOISE, use));
+    }
     writeJson(PartnerFiles.NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
+    if (isRequired) {
+      answers.revoke(DataAnswers.Permission.NO_NOISE);
+    }
   }
 
   private boolean waivesNoise() {
@@ -358,6 +407,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * @param waivesNoise whether the question has said that a yes makes differential privacy optional
    */
   public void confirmNoPeople(NoPeopleClaim claim, boolean waivesNoise) {
+    openNoiseQuestion();
     writeJson(PartnerFiles.CONFIRMED, new Confirmation(claim, waivesNoise));
     notePeopleAnswered();
   }
@@ -399,17 +449,16 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    */
   void noteData(Dataset data) {
     noteClaim(data.grouping().noPeopleClaim());
-    if (data.kind().getsNoiseByDefault()) {
-      openNoiseQuestion();
-    }
+    new DataAnswers(this).note(data);
     if (!dataKind().equals(Optional.of(data.kind()))) {
       writeJson(PartnerFiles.DATA_KIND, new Kind(Optional.of(data.kind())));
     }
   }
 
-  /** Like {@link #noteData}, for a partner that reads no data itself. */
-  public void noteNoData() {
+  /** Like {@link #noteData}, for a partner whose owner's code reads the data. */
+  public void noteTrainer(DataUse use) {
     noteClaim(Optional.empty());
+    new DataAnswers(this).note(use, false);
     delete(PartnerFiles.DATA_KIND);
   }
 
@@ -430,6 +479,10 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
             .orElse(true);
   }
 
+  Optional<DataKind> agreedKind() {
+    return read(PartnerFiles.AGREED_KIND, Kind.class).flatMap(Kind::kind);
+  }
+
   /** Stores the kind of data that the owner's consent is about; empty for its own code's data. */
   public void cover(Optional<DataKind> kind) {
     writeJson(PartnerFiles.AGREED_KIND, new Kind(kind));
@@ -441,7 +494,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * Marks the question about differential privacy as pending, unless it is answered. Until the
    * owner answers, differential privacy is required.
    */
-  void openNoiseQuestion() {
+  public void openNoiseQuestion() {
     if (storedNoise().isEmpty()) {
       writeJson(
           PartnerFiles.NOISE,
@@ -476,7 +529,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     return storedLimit()
         .map(PrivacyBudget.Limit::epsilon)
         .or(() -> storedNoise().map(_ -> (double) NoiseTerms.DEFAULT_LIMIT))
-        .map(epsilon -> new PrivacyBudget.Limit(epsilon, noise() != Need.OPTIONAL));
+        .map(
+            epsilon ->
+                new PrivacyBudget.Limit(epsilon, noise() != Need.OPTIONAL && !isNoiseOverdue()));
   }
 
   private Optional<PrivacyBudget.Limit> storedLimit() {
@@ -497,7 +552,8 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
 
   /**
    * Stores the limit for epsilon. {@code always} also makes differential privacy required. {@code
-   * none} alone makes it optional, because it guarantees nothing without a limit.
+   * none} alone makes it optional for the present data, because it guarantees nothing without a
+   * limit.
    *
    * @throws IllegalArgumentException if this is not a valid limit
    */

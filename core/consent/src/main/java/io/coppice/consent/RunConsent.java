@@ -168,7 +168,9 @@ public record RunConsent(Map<String, Entry> entries) {
    */
   RunConsent consider(TrainingPlan run, RunFacts.Data facts, Terms terms) {
     Answer before = answer(run).orElse(Answer.OPEN);
-    if (before != Answer.OPEN && !(before == Answer.USUAL && terms.requiresNoise())) {
+    boolean isOutdated =
+        terms.requiresNoise() && allows(run) && (before == Answer.USUAL || !isException(run));
+    if (before != Answer.OPEN && !isOutdated) {
       return this;
     }
     RunConsent others = without(run);
@@ -499,6 +501,44 @@ public record RunConsent(Map<String, Entry> entries) {
     Entry no =
         question(run, today, Set.of(), Map.of(), List.of(), Optional.empty()).with(Answer.NO);
     return agrees ? without(run.digest() + FORM) : with(run.digest() + FORM, no);
+  }
+
+  /** Whether a run is allowed although the owner requires differential privacy. */
+  boolean isException(TrainingPlan run) {
+    return entry(run)
+        .filter(entry -> entry.isAllowed() && !entry.concerns.contains(Concern.NO_NOISE))
+        .isPresent();
+  }
+
+  /** Notes that the owner's coming answer to a training includes an exception from the noise. */
+  RunConsent withException(TrainingPlan run) {
+    return entry(run)
+        .filter(entry -> entry.kind != Kind.STATISTICS) // it passes its exception on
+        .map(entry -> with(key(run), entry.without(Concern.NO_NOISE)))
+        .orElse(this);
+  }
+
+  /** Counts each yes to a training as an exception from the noise. */
+  RunConsent withExceptions() {
+    Map<String, Entry> changed = new LinkedHashMap<>(entries);
+    changed.replaceAll(
+        (_, entry) ->
+            entry.answer == Answer.YES && entry.kind != Kind.STATISTICS
+                ? entry.without(Concern.NO_NOISE)
+                : entry);
+    return new RunConsent(changed);
+  }
+
+  /** Makes each no to a limit for epsilon a no to its run, so that no later limit overrides it. */
+  RunConsent withLastingRefusals() {
+    RunConsent changed = this;
+    for (var entry : entries.entrySet()) {
+      Entry no = entry.getValue();
+      if (no.answer == Answer.NO && no.concerns.contains(Concern.BUDGET)) {
+        changed = changed.with(entry.getKey() + FORM, no.without(Concern.BUDGET));
+      }
+    }
+    return changed;
   }
 
   RunConsent withAnswer(TrainingPlan run, boolean agrees) {

@@ -3,6 +3,7 @@ package io.coppice.consent;
 import io.coppice.protocol.Role;
 import io.coppice.run.TrainingPlan;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The conditions that a data owner sets for all runs of the operator, who defines and starts them.
@@ -34,7 +35,17 @@ public record Terms(
    * @param hasList whether a {@link PartnerList} answers for the owner. Each answer then covers
    *     only exactly its partners or keepers
    */
-  public record Owner(String partner, boolean runsKeeper, QuorumConsent quorums, boolean hasList) {}
+  public record Owner(
+      String partner, boolean runsKeeper, QuorumConsent quorums, boolean hasList, Set<Gap> gaps) {}
+
+  /** A missing answer about the present data. After an upgrade, runs that have begun may finish. */
+  public enum Gap {
+    /** Whether runs need differential privacy. Other owners require it until they answer. */
+    NOISE_SINCE_UPGRADE,
+    /** Whether each sample is from a different person. */
+    PEOPLE,
+    PEOPLE_SINCE_UPGRADE
+  }
 
   /** Which runs are allowed. Open ones have no secure aggregation, so others can read updates. */
   public enum Runs {
@@ -68,13 +79,22 @@ public record Terms(
     return limit.filter(PrivacyBudget.Limit::always).isPresent();
   }
 
+  boolean has(Gap gap) {
+    return owner.filter(one -> one.gaps.contains(gap)).isPresent();
+  }
+
+  boolean hasGaps() {
+    return owner.filter(one -> !one.gaps.isEmpty()).isPresent();
+  }
+
   QuorumConsent quorums() {
     return owner.map(Owner::quorums).orElse(QuorumConsent.NONE);
   }
 
   Terms with(QuorumConsent quorums) {
     return new Terms(
-        owner.map(same -> new Owner(same.partner, same.runsKeeper, quorums, same.hasList)),
+        owner.map(
+            same -> new Owner(same.partner, same.runsKeeper, quorums, same.hasList, same.gaps)),
         runs,
         weights,
         trustsRecipes,

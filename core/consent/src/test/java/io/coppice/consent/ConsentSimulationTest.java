@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.coppice.common.random.SplitMix64;
 import io.coppice.consent.PartnerSets.Word;
+import io.coppice.consent.Terms.Gap;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
@@ -73,6 +74,10 @@ class ConsentSimulationTest {
     assertThat(reached)
         .contains(
             "noisy sum",
+            "exception",
+            "finishing after an upgrade",
+            "NOISE",
+            "PEOPLE",
             "new policy with noise",
             "outage",
             "KEYS",
@@ -114,6 +119,10 @@ class ConsentSimulationTest {
     private final BitSet people = new BitSet();
 
     // The books
+    private boolean requiresNoise;
+    private Set<Gap> gaps = Set.of();
+    private final Set<String> exceptions = new HashSet<>();
+    private final Set<String> begun = new HashSet<>();
     private final Set<Set<Partner>> agreed = new HashSet<>();
     private final Map<Set<Partner>, Integer> leastQuorums = new HashMap<>();
     private final Set<Set<Partner>> refused = new HashSet<>();
@@ -136,7 +145,7 @@ class ConsentSimulationTest {
       state =
           ConsentState.of(
               new Terms(
-                  Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, hasList)),
+                  Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, hasList, Set.of())),
                   Terms.Runs.PRIVATE,
                   Terms.Weights.VERIFIED,
                   false,
@@ -148,7 +157,7 @@ class ConsentSimulationTest {
     }
 
     void step() {
-      switch (random.nextInt(30)) {
+      switch (random.nextInt(32)) {
         case 0 -> invite(any(OTHERS)); // a newcomer, or a partner with a new key
         case 1 -> withdraw(any(OTHERS));
         case 2 -> backups.add(disk.copy());
@@ -160,6 +169,8 @@ class ConsentSimulationTest {
         case 9, 10, 11, 12 -> define();
         case 13 -> state = state.withdrawn(random.nextInt(4) == 0);
         case 14 -> limitQuorum(any(List.of(3, 4, QuorumConsent.ALL)));
+        case 15 -> answerAboutData(random.nextInt(3) == 0, Set.of());
+        case 16 -> answerAboutData(requiresNoise, Set.of(any(List.of(Gap.values()))));
         default -> {
           if (!disk.runs.isEmpty()) {
             train(any(disk.runs.values()));
@@ -175,6 +186,43 @@ class ConsentSimulationTest {
       assertThat(spent)
           .as("the budget")
           .isLessThanOrEqualTo(GaussianAccountant.muSquared(LIMIT) * 1.000001);
+    }
+
+    /** The owner changes its mind, or an upgrade or other data leave a question open. */
+    private void answerAboutData(boolean noise, Set<Gap> open) {
+      requiresNoise = noise;
+      gaps = open;
+      Terms terms =
+          new Terms(
+              Optional.of(new Terms.Owner("a", true, state.terms().quorums(), hasList, gaps)),
+              Terms.Runs.PRIVATE,
+              Terms.Weights.VERIFIED,
+              false,
+              Optional.of(new PrivacyBudget.Limit(LIMIT, noise)));
+      state =
+          new ConsentState(
+              terms,
+              state.sets(),
+              state.lostRuns(),
+              state.preprocessing(),
+              state.runs(),
+              state.budget(),
+              state.isWithdrawn());
+    }
+
+    private void checkAnswersAboutData(TrainingPlan run) {
+      boolean isNoisy = run.hasDifferentialPrivacy();
+      if (requiresNoise && !isNoisy) {
+        assertThat(exceptions).as("an update without noise").contains(run.digest());
+        reached.add("exception");
+      }
+      assertThat(isNoisy && gaps.contains(Gap.PEOPLE)).as("samples count as people").isFalse();
+      if (gaps.contains(Gap.NOISE_SINCE_UPGRADE)
+          || (isNoisy && gaps.contains(Gap.PEOPLE_SINCE_UPGRADE))) {
+        assertThat(begun).as("a new run before the answer").contains(run.digest());
+        reached.add("finishing after an upgrade");
+      }
+      begun.add(run.digest());
     }
 
     private void invite(String name) {
@@ -317,6 +365,7 @@ class ConsentSimulationTest {
         return;
       }
       assertThat(state.isWithdrawn()).as("an update without consent").isFalse();
+      checkAnswersAboutData(run);
       if (run.definition().getPruning().getPolicy().equals(NEW_POLICY)) {
         assertThat(approved).as("a policy that no list exempts").contains(run.digest());
         reached.add(run.hasDifferentialPrivacy() ? "new policy with noise" : "new policy");
@@ -404,7 +453,12 @@ class ConsentSimulationTest {
       state = decision.state();
       decision.objection().ifPresent(why -> reached.add(why.reason().name()));
       if (decision instanceof ConsentDecision.Ask ask) {
-        if (ask.subject() == ConsentDecision.Subject.LIMIT) { // this owner never raises its limit
+        if (ask.subject() == ConsentDecision.Subject.NOISE
+            || ask.subject() == ConsentDecision.Subject.PEOPLE) {
+          reached.add(ask.subject().name());
+          answerAboutData(requiresNoise, random.nextBoolean() ? Set.of() : gaps);
+        } else if (ask.subject()
+            == ConsentDecision.Subject.LIMIT) { // this owner never raises its limit
           state = state.with(state.runs().withAnswer(run, false));
         } else if (hasList && random.nextBoolean()) {
           copyList(run.members());
@@ -446,6 +500,12 @@ class ConsentSimulationTest {
       ConsentForm form = new ConsentForm(run, state, facts);
       boolean yes = random.nextInt(4) > 0;
       state = yes ? form.accept(state) : form.decline(state);
+      if (yes && form.needsException()) {
+        exceptions.add(run.digest());
+      }
+      if (yes && !run.hasDifferentialPrivacy()) {
+        begun.add(run.digest()); // the owner has accepted this very run
+      }
       reached.add(form.clauses().size() > 1 ? "several clauses" : "one clause");
       if (yes) {
         declinedRuns.remove(run.digest());

@@ -210,7 +210,7 @@ class LocalDataSourceTest {
     // Noise still protects whole machines, because one more row shifts all later windows.
     assertThat(data.newest().records().length).isEqualTo(machines);
 
-    home.noteNoData();
+    home.noteTrainer(DataUse.ofTrainer(false, Optional.empty()));
     assertThat(home.describesNoPeople()).isFalse();
   }
 

@@ -54,7 +54,7 @@ class PrivacyBudgetTest {
   private Agent budget(String limit) {
     Terms terms =
         new Terms(
-            Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, false)),
+            Optional.of(new Terms.Owner("a", true, QuorumConsent.NONE, false, Set.of())),
             Terms.Runs.ALL,
             Terms.Weights.ANY,
             true,

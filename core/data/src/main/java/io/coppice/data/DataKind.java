@@ -36,14 +36,16 @@ public enum DataKind {
     return this == TABLE || this == UNNAMED_ROWS;
   }
 
-  /**
-   * Whether training uses differential privacy unless the data's owner opts out. It does not for
-   * signals and images, because their larger networks learn too little under the noise.
-   */
-  public boolean getsNoiseByDefault() {
+  /** Says how an owner tells Coppice which of such samples belong to one person. */
+  public String howToGroup() {
     return switch (this) {
-      case TABLE, WINDOWS, UNNAMED_ROWS -> true;
-      case SIGNALS, IMAGES -> false;
+      case TABLE, WINDOWS -> "If a column identifies people, add 'together: COLUMN' to data.yaml.";
+      case UNNAMED_ROWS ->
+          "To group them, save them as a CSV file with a column that identifies people, and add 'together: COLUMN' to data.yaml.";
+      case SIGNALS ->
+          "To group them, save them as a CSV file with a row for each time step and a column that identifies people. Then add 'window: STEPS' and 'together: COLUMN' to data.yaml.";
+      case IMAGES ->
+          "To group them, save them as image files whose names begin with a number for the person, such as P007_1.png and P007_2.png.";
     };
   }
 

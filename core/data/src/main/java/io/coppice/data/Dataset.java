@@ -274,8 +274,8 @@ public final class Dataset {
   public String aboutRecords() {
     int records = records().length;
     if (people.column().isEmpty() && !people.hasCrops() && records == size()) {
-      return "Each sample counts as one record, so a person with several is protected less. If a"
-          + " column identifies people, add 'together: COLUMN' to data.yaml.";
+      return "Each sample counts as one record, so a person with several is protected less. "
+          + kind().howToGroup();
     }
     return format(
         "All %s count as one record; there are %,d.",

@@ -65,8 +65,54 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
    */
   static void choose(RunDraft draft) {
     if (!draft.is(PRIVACY, false)) {
-      of(draft.facts(), CoalitionDefaults.keepers(draft).size()).applyTo(draft);
+      NoiseChoice choice = of(draft.facts(), CoalitionDefaults.keepers(draft).size());
+      choice.applyTo(draft);
+      OpenQuestions.check(draft);
+      choice.checkOwnLoops(draft);
     }
+  }
+
+  private void checkOwnLoops(RunDraft draft) {
+    List<String> loops = names(terms -> terms.remarks().contains(NoiseTerms.Remark.OWN_LOOP));
+    if (loops.isEmpty() || !draft.hasDifferentialPrivacy()) {
+      return;
+    }
+    String why =
+        "The scripts of %s must pass loss= for a run with noise, because their own loops cannot have it."
+            .formatted(listed(loops));
+    if (!draft.given().has(EPSILON) && !requiring().isEmpty()) {
+      throw cannotHaveNoise(why);
+    }
+    draft.tell(Diagnostic.warning("own-loops", why));
+  }
+
+  /**
+   * Returns an error that lists the ways on, if only the noise that partners require has caused a
+   * mistake. Otherwise it returns the mistake.
+   *
+   * @param canPlan whether other settings give a plan
+   */
+  static UserError explain(
+      UserError mistake, Overrides given, Facts facts, Predicate<Overrides> canPlan) {
+    NoiseChoice choice = of(facts, 0);
+    return mistake.exitCode() == UserError.BAD_INPUT
+            && !given.has(EPSILON)
+            && !choice.requiring().isEmpty()
+            && canPlan.test(given.replacing(EPSILON.key() + "=none"))
+        ? choice.cannotHaveNoise(mistake.getMessage())
+        : mistake;
+  }
+
+  private UserError cannotHaveNoise(String why) {
+    return UserError.failed(
+        "This training cannot have noise, but the owners of %s require differential privacy. No training was started. You can continue in these ways:%n%s%n"
+            + "* If the data describe no people, each owner can allow such runs with 'coppice join --noise optional'.%n"
+            + "* With noise, and another training:%n%s",
+        listed(requiring()), withoutNoise(), why.indent(4).stripTrailing());
+  }
+
+  private List<String> requiring() {
+    return names(terms -> terms.need() != Need.OPTIONAL);
   }
 
   /**
@@ -76,7 +122,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
    */
   static void chooseBeforeNoiselessTraining(RunDraft histograms) {
     NoiseChoice choice = of(histograms.facts(), 0);
-    boolean areFree = choice.names(terms -> terms.need() != Need.OPTIONAL).isEmpty();
+    boolean areFree = choice.requiring().isEmpty();
     histograms.derive(
         EPSILON,
         areFree ? NoiseTerms.DEFAULT_LIMIT : choice.forPeople(Optional.empty()),
@@ -88,7 +134,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
   }
 
   private void applyTo(RunDraft draft) {
-    List<String> requiring = names(terms -> terms.need() != Need.OPTIONAL);
+    List<String> requiring = requiring();
     if (draft.given().has(EPSILON)) {
       if (!draft.hasDifferentialPrivacy() && !requiring.isEmpty()) {
         draft.tell(
@@ -97,13 +143,6 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
                 listed(requiring)));
       }
       return;
-    }
-    List<String> unanswered = names(terms -> terms.need() == Need.UNANSWERED);
-    if (!unanswered.isEmpty()) {
-      throw UserError.failed(
-          "The owners of %s have not said whether runs need differential privacy: ask them to run"
-              + " 'coppice join' in a terminal, then repeat this command.",
-          listed(unanswered));
     }
     Optional<Double> inherited =
         draft
@@ -135,7 +174,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
       Failures.throwIf(people.flatMap(count -> tooFew(count, epsilon)), why -> stop(why, epsilon));
       draft.tell(
           Diagnostic.info(
-              "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all.",
+              "The run has differential privacy, because %s %s it. Epsilon %s needs about %s people in all for a table, and far more for a larger network.",
               listed(requiring),
               requiring.size() == 1 ? "requires" : "require",
               text(epsilon),
@@ -209,11 +248,13 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
       lines.add("* With noise, beyond the budget. Each owner is asked to raise its limit:");
       lines.add("    " + line(request.command(), text(wanted)));
     }
-    lines.add(
-        "* Without noise. Readers of the log may then rebuild rows, so each owner who requires"
-            + " noise is asked:");
-    lines.add("    " + line(request.withoutNoise(), "none"));
+    lines.add(withoutNoise());
     return UserError.failed("%s", String.join(System.lineSeparator(), lines));
+  }
+
+  private String withoutNoise() {
+    return "* Without noise. Readers of the log may then rebuild rows, so each owner who requires noise is asked:%n    %s"
+        .formatted(line(request.withoutNoise(), "none"));
   }
 
   private static String line(List<String> words, String epsilon) {

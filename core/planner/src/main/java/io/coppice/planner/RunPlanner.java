@@ -56,6 +56,24 @@ public final class RunPlanner {
    *     no useful run
    */
   public static Plan plan(Overrides given, Facts facts) {
+    try {
+      return planned(given, facts);
+    } catch (UserError e) {
+      throw NoiseChoice.explain(e, given, facts, other -> canPlan(other, facts));
+    }
+  }
+
+  /** Whether these settings give a plan. */
+  public static boolean canPlan(Overrides given, Facts facts) {
+    try {
+      var _ = planned(given, facts);
+      return true;
+    } catch (UserError _) {
+      return false;
+    }
+  }
+
+  private static Plan planned(Overrides given, Facts facts) {
     RunDraft draft = new RunDraft(given, facts);
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();

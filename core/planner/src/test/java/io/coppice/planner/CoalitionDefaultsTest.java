@@ -14,6 +14,7 @@ import java.security.KeyPair;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -36,7 +37,7 @@ class CoalitionDefaultsTest {
             Stream.concat(Stream.of("a", "b", "c", "d"), servers.stream()).toList(),
             _ -> KEY);
     Map<String, NoiseTerms> terms = new TreeMap<>();
-    NoiseTerms declines = new NoiseTerms(NoiseTerms.Need.OPTIONAL, 8, 0, false, false);
+    NoiseTerms declines = new NoiseTerms(NoiseTerms.Need.OPTIONAL, 8, 0, false, false, Set.of());
     Stream.of(declining)
         .forEach(name -> terms.put(name, NoiseTerms.parse(declines.text()).orElseThrow()));
     return Facts.of(Purpose.OPERATOR)

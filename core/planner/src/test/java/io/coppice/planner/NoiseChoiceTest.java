@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.coppice.common.Diagnostic;
 import io.coppice.protocol.relay.NoiseTerms;
 import io.coppice.protocol.relay.NoiseTerms.Need;
+import io.coppice.protocol.relay.NoiseTerms.Remark;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,13 +29,16 @@ class NoiseChoiceTest {
   private final Map<String, NoiseTerms> terms =
       new TreeMap<>(
           Map.of(
-              "plant", new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true, true)));
+              "plant",
+              new NoiseTerms(Need.OPTIONAL, Double.POSITIVE_INFINITY, 100, true, true, Set.of())));
   private final List<Diagnostic> notes = new ArrayList<>();
   private final Overrides draft = new Overrides();
 
-  private void clinic(Need need, double limit, double spent) {
+  private void clinic(Need need, double limit, double spent, Remark... remarks) {
     terms.put(
-        "clinic", NoiseTerms.parse(new NoiseTerms(need, limit, spent, false, true).text()).get());
+        "clinic",
+        NoiseTerms.parse(new NoiseTerms(need, limit, spent, false, true, Set.of(remarks)).text())
+            .get());
   }
 
   private Facts facts(Integer people) {
@@ -99,6 +104,57 @@ class NoiseChoiceTest {
   @Test
   void anOpenQuestionIsNeverGuessed() {
     clinic(Need.UNANSWERED, 8, 0);
-    assertThatThrownBy(() -> epsilon(null)).hasMessageContaining("The owners of clinic have not");
+    assertThatThrownBy(() -> epsilon(null))
+        .hasMessageContainingAll("The owners of clinic have not", "--noise optional");
+    draft.set("privacy.epsilon=2");
+    assertThat(epsilon(null)).isEqualTo("2");
+    assertThat(notes).singleElement().asString().contains("The owners of clinic have not");
+  }
+
+  @Test
+  void ungroupedSamplesStopANoisyRunUnlessItsOwnerIsStillToBeAsked() {
+    clinic(Need.REQUIRED, 8, 0, Remark.LACKS_PEOPLE);
+    assertThatThrownBy(() -> epsilon(null))
+        .hasMessageContainingAll("The owners of clinic have not", "--one-per-person");
+
+    clinic(Need.OPTIONAL, 8, 0, Remark.LACKS_PEOPLE);
+    assertThat(epsilon(null)).isEqualTo("no noise");
+    assertThat(notes).isEmpty();
+    terms.put("ward", new NoiseTerms(Need.REQUIRED, 8, 0, false, true, Set.of()));
+    assertThat(epsilon(null)).isEqualTo("3.5");
+    assertThat(notes.toString()).contains("The owners of clinic have not", "--one-per-person");
+  }
+
+  @Test
+  void endedTrustIsNamedWithItsOption() {
+    clinic(Need.OPTIONAL, 8, 0, Remark.TRUST_ENDED, Remark.OWN_LOOP);
+    assertThat(epsilon(null)).isEqualTo("no noise");
+    assertThat(notes).singleElement().asString().contains("trust of clinic", "--trust-operator");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "algorithm=solve, The pretrained network needs exact sums",
+    "rounds=5, Batch normalisation mixes records"
+  })
+  void aTrainingThatCannotHaveNoiseListsTheWaysOn(String setting, String cause) {
+    clinic(Need.REQUIRED, 8, 0);
+    draft.set("model.file=../learning/src/test/resources/onnx/resnet8.onnx").set(setting);
+    assertThatThrownBy(() -> epsilon(null))
+        .hasMessageContainingAll(
+            "cannot have noise, but the owners of clinic",
+            "run start --epsilon none",
+            "--noise optional",
+            cause);
+    draft.set("training.batch=0");
+    assertThatThrownBy(() -> epsilon(null)).hasMessageNotContaining("cannot have noise");
+  }
+
+  @Test
+  void soDoesAnOwnLoopBesideAnOwnerWhoRequiresNoise() {
+    clinic(Need.REQUIRED, 8, 0);
+    terms.put("lab", new NoiseTerms(Need.OPTIONAL, 8, 0, false, true, Set.of(Remark.OWN_LOOP)));
+    assertThatThrownBy(() -> epsilon(null))
+        .hasMessageContainingAll("The scripts of lab must pass loss=", "--epsilon none");
   }
 }

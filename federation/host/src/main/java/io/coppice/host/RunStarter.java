@@ -311,19 +311,10 @@ public final class RunStarter {
   private void tell(Plan plan, Overrides given) {
     plan.diagnostics().stream().filter(told::add).forEach(out::println);
     KnownFeatures.ofFirstVersion()
-        .warnings(plan.definition(), other -> canPlan(given.replacing(other)))
+        .warnings(plan.definition(), other -> RunPlanner.canPlan(given.replacing(other), facts))
         .stream()
         .filter(told::add)
         .forEach(out::println);
-  }
-
-  private boolean canPlan(Overrides given) {
-    try {
-      var _ = RunPlanner.plan(given, facts);
-      return true;
-    } catch (UserError _) {
-      return false;
-    }
   }
 
   private Optional<TrainingPlan> publish(

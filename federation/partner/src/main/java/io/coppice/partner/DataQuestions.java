@@ -1,10 +1,16 @@
 package io.coppice.partner;
 
+import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.DataAnswers;
+import io.coppice.consent.DataAnswers.Permission;
+import io.coppice.consent.DataUse;
 import io.coppice.consent.PartnerHome;
+import io.coppice.data.DataKind;
 import io.coppice.data.NoPeopleClaim;
 import io.coppice.protocol.relay.NoiseTerms;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -18,19 +24,18 @@ final class DataQuestions {
   private static final String PEOPLE_KEPT =
       "You have not confirmed 'people: none', so you stay out of runs without differential privacy."
           + " Remove that line from data.yaml, or confirm it with 'coppice join' in a terminal.";
-  private static final String NOISE_KEPT =
-      "You have not said whether runs need differential privacy, so they do. To answer, run"
-          + " 'coppice join' in a terminal, or add --noise required or --noise optional.";
   private static final String COLUMNS_KEPT =
       "No run uses these data until you agree. To be asked again, run 'coppice join' in a terminal.";
 
   private final PartnerHome home;
+  private final DataAnswers answers;
   private final Approver approver;
   private final Consumer<String> say;
   private final Set<Object> asked = new HashSet<>();
 
   DataQuestions(PartnerHome home, Approver approver, Consumer<String> say) {
     this.home = home;
+    this.answers = new DataAnswers(home);
     this.approver = approver;
     this.say = say;
   }
@@ -55,14 +60,48 @@ final class DataQuestions {
     home.confirmNoPeople(claim, false);
   }
 
+  /** Stores the owner's word that each of the present samples is from a different person. */
+  void confirmOnePerPerson() {
+    answers
+        .use()
+        .ifPresentOrElse(
+            use -> answers.allow(Permission.ONE_PER_PERSON, use),
+            () ->
+                say.accept(
+                    "--one-per-person is not stored, because this version has not read your data yet. Start the partner again with it."));
+  }
+
+  /**
+   * Asks about the owner's own loop, unless the owner has accepted it for such data.
+   *
+   * @throws UserError if the owner requires differential privacy, does not agree, or is not there
+   */
+  void askAboutOwnLoop(DataUse use) {
+    if (home.noise() == NoiseTerms.Need.REQUIRED) {
+      throw UserError.badInput(
+          "You require differential privacy, which your own loop cannot give: pass loss= instead of train= or client=. To give it up for these data, pass noise=\"optional\".");
+    }
+    if (answers.allows(Permission.OWN_LOOP, use)) {
+      return;
+    }
+    if (!Questions.isYes(approver, new Question.OwnLoop())) {
+      throw UserError.failed(
+          "No data were sent. To keep these protections, pass loss= instead of train= or client=.");
+    }
+    answers.allow(Permission.OWN_LOOP, use);
+  }
+
   /** Asks what is open, and returns whether there was any question. */
   boolean ask() {
     int before = asked.size();
     // This comes first, because a yes settles the question about noise.
     home.claim().filter(claim -> !home.hasConfirmed(claim)).ifPresent(this::askAboutPeople);
-    Question noise = new Question.Noise();
-    if (home.noise() == NoiseTerms.Need.UNANSWERED && asked.add(noise)) {
-      approver.approve(noise).ifPresentOrElse(home::rememberNoise, () -> say.accept(NOISE_KEPT));
+    answers
+        .use()
+        .filter(use -> use.reader() != DataUse.Reader.OWN_LOOP)
+        .ifPresent(this::askAboutNoise);
+    if (home.noise() != NoiseTerms.Need.OPTIONAL) {
+      askAboutSamples();
     }
     home.dataKind()
         .filter(kind -> !home.covers(kind))
@@ -74,6 +113,42 @@ final class DataQuestions {
                     () -> home.cover(Optional.of(kind)),
                     COLUMNS_KEPT));
     return asked.size() > before;
+  }
+
+  private void askAboutNoise(DataUse use) {
+    Question noise = new Question.Noise(use.files());
+    if (home.noise() != NoiseTerms.Need.UNANSWERED || !asked.add(List.of(noise, use))) {
+      return;
+    }
+    String kept =
+        "You have not said whether runs need differential privacy, so no new run without it gets your data. To answer, run %s in a terminal, or add %s."
+            .formatted(
+                Shell.option("'coppice join'", "this script"),
+                Shell.option(
+                    "--noise required or --noise optional",
+                    "noise=\"required\" or noise=\"optional\""));
+    approver
+        .approve(noise)
+        .ifPresentOrElse(yes -> home.rememberNoise(yes, Optional.of(use)), () -> say.accept(kept));
+  }
+
+  /** Asks whether each sample is from a different person, unless that is settled. */
+  void askAboutSamples() {
+    DataUse use = answers.use().filter(_ -> answers.lacksPeople()).orElse(null);
+    if (use == null) {
+      return;
+    }
+    confirm(
+        use,
+        new Question.OnePerPerson(use.files()),
+        () -> answers.allow(Permission.ONE_PER_PERSON, use),
+        "You stay out of runs with differential privacy, because it must know which samples belong to one person. %s If each is from a different person, add %s."
+            .formatted(
+                use.files()
+                    .map(DataKind::howToGroup)
+                    .orElse(
+                        "Give your script one sample per person: choose one, or join them into one sample that your network takes whole."),
+                Shell.option("--one-per-person", "one_per_person=True")));
   }
 
   private void askAboutPeople(NoPeopleClaim claim) {

@@ -32,6 +32,7 @@ final class NoiseTermsReporter {
       Set<String> openRuns,
       boolean isPerPerson,
       boolean runsKeeper,
+      Set<NoiseTerms.Remark> remarks,
       long budgetModified) {}
 
   private record Report(Inputs inputs, NoiseTerms terms) {}
@@ -57,7 +58,13 @@ final class NoiseTermsReporter {
     long budgetModified = home.file(PartnerFiles.BUDGET).toFile().lastModified();
     Inputs inputs =
         new Inputs(
-            home.noise(), home.limit(), openRuns, isPerPerson, home.runsKeeper(), budgetModified);
+            home.noise(),
+            home.limit(),
+            openRuns,
+            isPerPerson,
+            home.runsKeeper(),
+            consent.remarks(),
+            budgetModified);
     Report before = last;
     if (before != null && before.inputs.equals(inputs)) {
       return;

@@ -12,6 +12,7 @@ import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
 import io.coppice.consent.ConsentState;
+import io.coppice.consent.DataUse;
 import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
@@ -22,6 +23,7 @@ import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.SuspectModels;
+import io.coppice.partner.trainer.ShapedTrainer;
 import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
@@ -155,13 +157,7 @@ public final class PartnerNode implements AutoCloseable {
     private Optional<Trainer> trainer = Optional.empty();
     private boolean allowsOpenRuns;
     private Optional<String> proxy = Optional.empty();
-    private Optional<String> maxEpsilon = Optional.empty();
-    private Optional<Boolean> requiresNoise = Optional.empty();
-    private Optional<Boolean> trustsOperator = Optional.empty();
-    private Optional<Boolean> runsKeeper = Optional.empty();
-    private Optional<Integer> quorum = Optional.empty();
-    private Optional<Optional<Path>> partnerList = Optional.empty();
-    private boolean confirmsNoPeople;
+    private final AdvanceAnswers answers = new AdvanceAnswers();
     private Approver approver = Approver.NOBODY;
     private Consumer<PartnerEvent> listener =
         event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
@@ -249,16 +245,16 @@ public final class PartnerNode implements AutoCloseable {
      */
     public Builder maxEpsilon(String limit) {
       PrivacyBudget.Limit.parse(limit);
-      maxEpsilon = Optional.of(limit);
+      answers.maxEpsilon = Optional.of(limit);
       return this;
     }
 
     /**
-     * Sets whether runs must use differential privacy. It is remembered. By default, the owner is
-     * asked if the data are tabular; for other data, differential privacy is optional.
+     * Sets whether runs must use differential privacy. It is remembered, but {@code false} only for
+     * the present kind of data. Default: the owner is asked.
      */
     public Builder requireNoise(boolean isRequired) {
-      requiresNoise = Optional.of(isRequired);
+      answers.requiresNoise = Optional.of(isRequired);
       return this;
     }
 
@@ -268,7 +264,7 @@ public final class PartnerNode implements AutoCloseable {
      * reveal whole rows. The setting is remembered. Default: no.
      */
     public Builder trustOperator(boolean isTrusted) {
-      trustsOperator = Optional.of(isTrusted);
+      answers.trustsOperator = Optional.of(isTrusted);
       return this;
     }
 
@@ -278,7 +274,7 @@ public final class PartnerNode implements AutoCloseable {
      * has joined. The setting is remembered. Default: yes.
      */
     public Builder keeper(boolean runsOne) {
-      runsKeeper = Optional.of(runsOne);
+      answers.runsKeeper = Optional.of(runsOne);
       return this;
     }
 
@@ -291,7 +287,7 @@ public final class PartnerNode implements AutoCloseable {
      * @throws IllegalArgumentException for any other text, or a number below 3
      */
     public Builder quorum(String least) {
-      quorum = Optional.of(QuorumConsent.parse(least));
+      answers.quorum = Optional.of(QuorumConsent.parse(least));
       return this;
     }
 
@@ -304,7 +300,7 @@ public final class PartnerNode implements AutoCloseable {
      *     could have invented its keys
      */
     public Builder partners(Optional<Path> file) {
-      partnerList = Optional.of(file);
+      answers.partnerList = Optional.of(file);
       return this;
     }
 
@@ -313,8 +309,22 @@ public final class PartnerNode implements AutoCloseable {
      * has ever answered it. It does not make differential privacy optional.
      */
     public Builder confirmNoPeople() {
-      confirmsNoPeople = true;
+      answers.confirmsNoPeople = true;
       return this;
+    }
+
+    /** Answers {@link Question.OnePerPerson} with yes. It is remembered for the present data. */
+    public Builder confirmOnePerPerson() {
+      answers.confirmsOnePerPerson = true;
+      return this;
+    }
+
+    private Optional<DataUse> trainerUse() {
+      return trainer.map(
+          own ->
+              DataUse.ofTrainer(
+                  own.hasOwnLoop(),
+                  own instanceof ShapedTrainer shaped ? shaped.kind() : Optional.empty()));
     }
 
     private boolean isKeeperOnly() {
@@ -325,18 +335,13 @@ public final class PartnerNode implements AutoCloseable {
       if (isKeeperOnly()
           && (data.isPresent()
               || trainer.isPresent()
-              || quorum.isPresent()
-              || !runsKeeper.orElse(true))) {
+              || answers.quorum.isPresent()
+              || !answers.runsKeeper.orElse(true))) {
         throw UserError.badInput(
             "%s is invited as a keeper without data: run 'coppice join' without --data, --quorum and --no-keeper.",
             home.partner());
       }
-      runsKeeper.ifPresent(runsOne -> home.remember(PartnerFiles.KEEPER, runsOne));
-      partnerList.ifPresent(home::rememberPartnerList);
-      quorum.ifPresent(new ConsentPolicy(home)::limitQuorum);
-      maxEpsilon.ifPresent(home::rememberLimit);
-      requiresNoise.ifPresent(home::rememberNoise);
-      trustsOperator.ifPresent(home::rememberTrust);
+      answers.remember(home);
     }
 
     /**
@@ -364,21 +369,17 @@ public final class PartnerNode implements AutoCloseable {
         rememberAnswers();
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         OwnerMessages owner = new OwnerMessages(home, listener);
-        boolean wasOpen = askAboutData(new DataQuestions(home, approver, owner::mention));
-        return new Questions(home, log, approver, owner).askAbout(TrainingPlans.joinable(log))
+        DataQuestions aboutData = new DataQuestions(home, approver, owner::mention);
+        answers.rememberForData(home, aboutData);
+        boolean wasOpen = aboutData.ask();
+        return new Questions(home, log, approver, owner, aboutData)
+                .askAbout(TrainingPlans.joinable(log))
             || wasOpen;
       }
       try (PartnerNode node = open(/* awaitsList= */ false)) {
         return home.hasConsented()
             && node.relay.questions().askAbout(TrainingPlans.joinable(node.log));
       }
-    }
-
-    private boolean askAboutData(DataQuestions questions) {
-      if (confirmsNoPeople) {
-        questions.confirmNoPeopleOnce();
-      }
-      return questions.ask();
     }
 
     /**
@@ -397,8 +398,9 @@ public final class PartnerNode implements AutoCloseable {
             home.directory());
       }
       EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
-      Set<Partner> members =
-          new Questions(home, log, approver, new OwnerMessages(home, listener)).agreedMembers();
+      OwnerMessages owner = new OwnerMessages(home, listener);
+      DataQuestions aboutData = new DataQuestions(home, approver, owner::mention);
+      Set<Partner> members = new Questions(home, log, approver, owner, aboutData).agreedMembers();
       PartnerList list =
           UserError.reading("--keepers", () -> PartnerList.of(home.sets(), members, keepers));
       list.write(file);
@@ -437,12 +439,11 @@ public final class PartnerNode implements AutoCloseable {
         rememberAnswers();
         LocalSetup setup = prepare();
         DataQuestions aboutData = new DataQuestions(home, approver, setup.owner()::mention);
-        askAboutData(aboutData);
-        if (trainer.filter(Trainer::hasOwnLoop).isPresent()
-            && setup.consent().state().terms().requiresNoise()) {
-          throw UserError.badInput(
-              "You require differential privacy, which your own loop cannot give: pass loss= instead of train= or client=.");
-        }
+        answers.rememberForData(home, aboutData);
+        trainerUse()
+            .filter(use -> use.reader() == DataUse.Reader.OWN_LOOP)
+            .ifPresent(aboutData::askAboutOwnLoop);
+        aboutData.ask();
         Connection relay = connect(setup, member, aboutData);
         var _ = relay.list().look(); // before any question that it may answer
         if (awaitsList || home.hasConsented() || home.partnerList().isEmpty()) {
@@ -459,7 +460,7 @@ public final class PartnerNode implements AutoCloseable {
       OwnerMessages owner = new OwnerMessages(home, listener);
       LocalSetup setup = LocalSetup.of(home, owner, trainer, allowsOpenRuns);
       if (trainer.isPresent() || isKeeperOnly()) {
-        home.noteNoData();
+        trainerUse().ifPresent(home::noteTrainer);
         return setup;
       }
       return setup.withData(data, export.map(source -> new DailyExport(source, owner)));
@@ -471,7 +472,7 @@ public final class PartnerNode implements AutoCloseable {
       EventLog log = awaitRelay(connection, setup.owner()).sharingLedger();
       NoiseTermsReporter terms = new NoiseTermsReporter(home, setup.consent(), log, setup.data());
       terms.reportIfChanged(Set.of());
-      Questions questions = new Questions(home, log, approver, setup.owner());
+      Questions questions = new Questions(home, log, approver, setup.owner(), aboutData);
       return new Connection(
           log,
           connection,
@@ -501,7 +502,8 @@ public final class PartnerNode implements AutoCloseable {
       Questions questions = relay.questions();
       questions.askFirst(allowsOpenRuns, trainer.isPresent(), relay.list());
       // A first start knows its partners only now.
-      quorum
+      answers
+          .quorum
           .filter(least -> least != QuorumConsent.ALL)
           .ifPresent(
               least ->
@@ -512,11 +514,6 @@ public final class PartnerNode implements AutoCloseable {
                               ? "You accept runs without noise that continue with only %d partners, so others may learn your update."
                               : "You have said no to a quorum of %d, so only your answer in a terminal can accept it.",
                           least));
-      if (trainer.isPresent() && !home.trustsOperatorWeights()) {
-        throw UserError.failed(
-            "Your own network needs the operator's initial weights. To be asked again, delete %s.",
-            home.file(PartnerFiles.ANY_NETWORK));
-      }
       trainer.ifPresent(questions::askAbout);
       trainer.ifPresent(_ -> home.forgetData());
     }
@@ -615,6 +612,9 @@ public final class PartnerNode implements AutoCloseable {
       // A run that ends early gives back a part of the privacy budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
       open = stillOpen;
+      if (newest.consent.terms().requiresNoise() && !answers.consent.terms().requiresNoise()) {
+        agent.rejoin(List.of()); // runs without noise that have begun now need an exception
+      }
       if (!newest.equals(answers) || mayHaveBudget) {
         answers = newest;
         noteWithdrawal();

@@ -69,11 +69,28 @@ public sealed interface Question {
   record Renewal() implements Question {}
 
   /**
-   * At the first start with tabular data: must runs use differential privacy? Yes is the safe
-   * answer. Otherwise the operator and the other partners may reconstruct rows from the summed
-   * updates.
+   * At the first start with each kind of data: must runs use differential privacy? Yes is the safe
+   * answer. Otherwise the operator and the other partners may reconstruct samples from the summed
+   * updates. A no holds only for this kind of data.
+   *
+   * @param data the kind of the owner's data; empty if the owner's own code reads them
    */
-  record Noise() implements Question {}
+  record Noise(Optional<DataKind> data) implements Question {
+
+    /** The question for an owner whose own code reads the data. */
+    public Noise() {
+      this(Optional.empty());
+    }
+  }
+
+  /**
+   * Nothing says which samples belong to one person. Is each from a different one, or from nobody?
+   * Differential privacy protects a person with several samples far less than epsilon says. After a
+   * no, the partner stays out of runs with it.
+   *
+   * @param data the kind of the owner's data; empty if the owner's own code reads them
+   */
+  record OnePerPerson(Optional<DataKind> data) implements Question {}
 
   /**
    * Does the owner confirm that its rows describe no people? Its data.yaml says {@code people:
@@ -86,9 +103,9 @@ public sealed interface Question {
   record NoPeople(NoPeopleClaim claim, boolean waivesNoise) implements Question {}
 
   /**
-   * At the first start with a custom {@code Trainer}: may the operator supply the initial weights,
-   * and choose the settings? Without differential privacy, malicious choices can make the summed
-   * updates reveal samples.
+   * At the first start with a custom {@code Trainer}: may the operator supply the initial weights?
+   * Without differential privacy, crafted ones can make the summed updates reveal samples. A yes
+   * covers no settings, and no run on the owner's files.
    */
   record OperatorWeights() implements Question {}
 
@@ -151,7 +168,10 @@ public sealed interface Question {
   /** At the first start of a party without data: does it run a keeper for these partners? */
   record Keeping(List<String> partners) implements Question {}
 
-  /** Does the owner give up the protections that need Coppice's own training loop? */
+  /**
+   * Does the owner give up the protections that need Coppice's own training loop? A yes waives
+   * differential privacy, but only for this loop and its kind of data.
+   */
   record OwnLoop() implements Question {}
 
   /**

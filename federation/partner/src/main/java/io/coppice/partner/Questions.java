@@ -65,6 +65,7 @@ final class Questions {
   private final EventLog log;
   private final Approver approver;
   private final OwnerMessages owner;
+  private final DataQuestions aboutData;
 
   /** Identifies the questions asked so far, so that none is repeated until the partner restarts. */
   private final Set<List<?>> asked = new HashSet<>();
@@ -78,7 +79,13 @@ final class Questions {
    */
   private final boolean wasWithdrawn;
 
-  Questions(PartnerHome home, EventLog log, Approver approver, OwnerMessages owner) {
+  Questions(
+      PartnerHome home,
+      EventLog log,
+      Approver approver,
+      OwnerMessages owner,
+      DataQuestions aboutData) {
+    this.aboutData = aboutData;
     this.home = home;
     this.consent = new ConsentPolicy(home);
     this.log = log;
@@ -96,15 +103,31 @@ final class Questions {
     if (!home.hasConsented()) {
       Optional<DataKind> kind = home.dataKind();
       if (home.partnerList().isPresent() && !home.hasWithdrawn()) {
-        approver.noteAnswered(participation(awaitList(list), hasTrainer));
+        approver.noteAnswered(participation(awaitList(list)));
       } else {
-        askToJoin(awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS), hasTrainer);
+        askToJoin(awaitPartners(allowsOpenRuns ? 1 : DefinitionRules.MIN_PARTNERS));
       }
       home.cover(kind);
       home.remember(PartnerFiles.CONSENT, true);
     }
-    if (hasTrainer && home.answer(PartnerFiles.ANY_NETWORK).isEmpty()) {
-      home.rememberTrust(isYes(new Question.OperatorWeights()));
+    if (hasTrainer && !home.trustsOperatorWeights()) {
+      askAboutWeights();
+    }
+    if (home.hasLostTrust()) {
+      owner.mention(
+          "You are asked about unusual settings again, because a script's yes to the initial weights no longer covers them. To trust the operator with settings, add %s."
+              .formatted(Shell.option("--trust-operator", "trust_operator=True")));
+    }
+  }
+
+  private void askAboutWeights() {
+    if (home.answer(PartnerFiles.TRAINER_WEIGHTS).isEmpty()) {
+      home.remember(PartnerFiles.TRAINER_WEIGHTS, isYes(new Question.OperatorWeights()));
+    }
+    if (!home.trustsOperatorWeights()) {
+      throw UserError.failed(
+          "Your own network needs the operator's initial weights. To be asked again, delete %s.",
+          home.file(PartnerFiles.TRAINER_WEIGHTS));
     }
   }
 
@@ -136,7 +159,7 @@ final class Questions {
     }
   }
 
-  private void askToJoin(Set<Partner> partners, boolean hasTrainer) {
+  private void askToJoin(Set<Partner> partners) {
     Set<Partner> former = former(partners);
     // Each no is stored, so that no list can answer instead.
     if (!isYes(keyCheck(partners, former))) {
@@ -144,14 +167,14 @@ final class Questions {
       throw UserError.failed(
           "Then somebody may be listening, or pretending to be a partner. Tell the operator.");
     }
-    if (!isYes(participation(partners, hasTrainer))) {
+    if (!isYes(participation(partners))) {
       home.remember(PartnerFiles.CONSENT, false);
       throw UserError.failed("Without your consent, nothing happens. No data were sent.");
     }
     agree(partners, former);
   }
 
-  private Question participation(Set<Partner> partners, boolean hasTrainer) {
+  private Question participation(Set<Partner> partners) {
     List<String> withData = names(Role.PARTNER.among(partners));
     if (Role.KEEPER_ONLY.includes(home.partner())) {
       return new Question.Keeping(withData);
@@ -161,9 +184,7 @@ final class Questions {
         withData,
         limit(),
         terms.requiresNoise(),
-        // A custom trainer always starts from the operator's weights, so the owner is asked whether
-        // it trusts the operator with them.
-        hasTrainer || terms.trustsRecipes(),
+        terms.trustsRecipes(),
         home.dataKind(),
         home.describesNoPeople(),
         home.runsKeeper(),
@@ -191,18 +212,11 @@ final class Questions {
   }
 
   /**
-   * Asks about the risks of the owner's training code, unless the owner has accepted them before.
+   * Asks about the buffers of the owner's network, unless the owner has accepted them before.
    *
    * @throws UserError if the owner does not agree, or nobody can answer
    */
   void askAbout(Trainer trainer) {
-    if (trainer.hasOwnLoop() && !home.answer(PartnerFiles.OWN_LOOP).orElse(false)) {
-      if (!isYes(new Question.OwnLoop())) {
-        throw UserError.failed(
-            "No data were sent. To keep these protections, pass loss= instead of train= or client=.");
-      }
-      home.remember(PartnerFiles.OWN_LOOP, true);
-    }
     List<String> agreed = home.lines(PartnerFiles.BUFFERS);
     List<String> open = trainer.buffers().stream().filter(name -> !agreed.contains(name)).toList();
     if (!open.isEmpty()) {
@@ -217,6 +231,11 @@ final class Questions {
   }
 
   private boolean isYes(Question question) {
+    return isYes(approver, question);
+  }
+
+  /** Asks a question without which the partner cannot start. */
+  static boolean isYes(Approver approver, Question question) {
     String where =
         Shell.option(
             "'coppice join' in a terminal", "this script in a terminal or an open notebook");
@@ -290,6 +309,12 @@ final class Questions {
       before = asked.size();
       if (ask.subject() == Subject.LIMIT) {
         askLimit(run);
+      } else if (ask.subject() == Subject.NOISE || ask.subject() == Subject.PEOPLE) {
+        aboutData.ask();
+        if (ask.subject() == Subject.PEOPLE) {
+          aboutData.askAboutSamples();
+        }
+        asked.add(List.of(ask.subject(), run.digest()));
       } else if (ask.subject() == Subject.PARTNERS && hasKeysToCompare(run.members())) {
         askPartners(run.members());
       } else {
@@ -338,6 +363,7 @@ final class Questions {
               new Question.RunStart(run.id(), stage(run), form.clauses(), home.dataKind()));
       ifDeclined = form::decline;
     }
+    answer.ifPresent(_ -> home.noteTrustSettled());
     if (answer.orElse(false)) {
       consent.change(form::accept);
     } else if (answer.isPresent() && openQuestion(run).isEmpty() && mayHaveTypedYes()) {

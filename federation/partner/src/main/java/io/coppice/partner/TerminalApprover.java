@@ -6,6 +6,7 @@ import io.coppice.data.DataKind;
 import io.coppice.data.Notation;
 import io.coppice.protocol.Role;
 import io.coppice.protocol.privacy.GaussianAccountant;
+import io.coppice.protocol.relay.NoiseTerms;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -111,7 +112,8 @@ public final class TerminalApprover implements Approver {
       case Question.KeyCheck keys -> explain(keys);
       case Question.Participation first -> explain(first);
       case Question.Renewal _ -> explainRenewal();
-      case Question.Noise _ -> explainNoise();
+      case Question.Noise noise -> explain(noise);
+      case Question.OnePerPerson people -> explain(people);
       case Question.NoPeople machines -> explain(machines);
       case Question.Columns columns -> explain(columns);
       case Question.RunStart start -> new RunStartText(start, out).print();
@@ -158,18 +160,53 @@ public final class TerminalApprover implements Approver {
     return "Do you agree to take part again?";
   }
 
-  private String explainNoise() {
-    out.println(
+  private String explain(Question.Noise noise) {
+    out.printf(
         """
 
         Differential privacy adds noise to the training, which limits what anybody can learn about a
-        single person. It costs some accuracy, and needs about 1,000 people over all partners.
+        single person. It costs accuracy, and much of it if the partners have few people.
+        %s
           yes  Choose this for data about people. A run without noise then needs your separate consent.
           no   Choose this for machine data, or if all partners trust each other. The operator and the
-               other partners may then be able to reconstruct rows of your table, especially after a
-               partner has left.\
-        """);
+               other partners may then be able to reconstruct your %s, especially after a partner
+               has left. A no holds only for this kind of data.
+        Either way, runs with noise may use your privacy budget, by default epsilon %d in all.
+        """,
+        noise
+            .data()
+            .map(TerminalApprover::limitsOfNoise)
+            .orElse("A network with batch normalisation cannot have noise."),
+        samples(noise.data()),
+        NoiseTerms.DEFAULT_LIMIT);
     return "Do runs need differential privacy?";
+  }
+
+  private static String limitsOfNoise(DataKind data) {
+    return switch (data) {
+      case TABLE, UNNAMED_ROWS -> "A table needs about 1,000 people over all partners.";
+      case WINDOWS ->
+          "Windows cannot have noise if they overlap, or if no column says whose they are.";
+      case SIGNALS -> "Signals need far more than 1,000 people over all partners.";
+      case IMAGES ->
+          """
+          The default model for photos cannot have noise. After a yes, the operator must ask you for an
+          exception, or choose a small network, which needs far more than 1,000 people.\
+          """;
+    };
+  }
+
+  private String explain(Question.OnePerPerson people) {
+    out.printf(
+        """
+
+        Differential privacy must know which %s belong to one person, and your data do not say that.
+        Somebody with several, such as a patient with five visits, would be far less protected than
+        epsilon says. After a no, you stay out of runs with noise, and learn how to group them.
+        """,
+        samples(people.data()));
+    return "Is each of your %s from a different person, or from nobody?"
+        .formatted(samples(people.data()));
   }
 
   private String explain(Question.NoPeople machines) {
@@ -390,11 +427,11 @@ public final class TerminalApprover implements Approver {
     out.println(
         """
 
-          The operator supplies the initial weights of your network, and chooses the training settings.
-          In a run without differential privacy, crafted weights or settings could make a sum show
-          single samples.\
+          The operator supplies the initial weights of your network. Crafted weights could hide a backdoor.
+          Without differential privacy, they could also make a sum show single samples. With it, your
+          response time could reveal a person. A yes covers only the weights, and only your own network.\
           """);
-    return "Do you trust the operator with that?";
+    return "Do you trust the operator with the initial weights?";
   }
 
   private String explainOwnLoop() {
@@ -402,13 +439,16 @@ public final class TerminalApprover implements Approver {
         """
 
         Your script trains with its own loop (train= or client=). You lose these protections of loss=:
-          * Coppice cannot add differential privacy, so you only take part in runs without it.
+          * Coppice cannot add differential privacy, so you only take part in runs without it. The operator
+            and the other partners may then reconstruct samples. A yes allows that only for this script.
           * It cannot limit your batches and learning rate. Few or small batches, a large rate, or a
             sampler that repeats rare samples can make the sum of updates show single samples.
           * It does not draw your batches in secret. With a fixed seed, comparing two runs can show
             your update.
           * It does not leave out rare classes, clip extreme values, or check that inputs are scaled.
           * It holds back new samples only if your function trains on nothing but the data that it gets.
+          * It cannot tell a Flower client's buffers from its weights, so they are sent without a question.
+            A buffer that stores inputs or features, such as a queue, reveals those samples.
         Private runs still encrypt your update, so that only the sum over the partners can be read.\
         """);
     return "Do you agree to train with your own loop?";

@@ -2,6 +2,7 @@ package io.coppice.partner;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.coppice.consent.DataUse;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataKind;
@@ -26,10 +27,12 @@ class DataQuestionsTest {
   private static final NoPeopleClaim CLAIM =
       new NoPeopleClaim(Optional.empty(), Optional.empty(), List.of("label", "x", "y"));
   private static final Question NO_PEOPLE = new Question.NoPeople(CLAIM, true);
-  private static final Question NOISE = new Question.Noise();
+  private static final Question NOISE = new Question.Noise(Optional.of(DataKind.TABLE));
+  private static final Question PEOPLE = new Question.OnePerPerson(Optional.of(DataKind.TABLE));
 
   @TempDir private Path directory;
   private PartnerHome home;
+  private final List<String> said = new ArrayList<>();
 
   @BeforeEach
   void createHome() throws IOException {
@@ -57,7 +60,7 @@ class DataQuestionsTest {
           asked.add(question);
           return Stream.of(answers).skip(asked.size() - 1).findFirst();
         };
-    var questions = new DataQuestions(home, owner, _ -> {});
+    var questions = new DataQuestions(home, owner, said::add);
     questions.ask();
     assertThat(questions.ask()).as("a question is repeated").isFalse();
     return asked;
@@ -73,7 +76,7 @@ class DataQuestionsTest {
 
     read("");
     assertThat(home.limit().orElseThrow().always()).as("before anybody is asked").isTrue();
-    assertThat(ask()).containsExactly(NOISE);
+    assertThat(ask()).containsExactly(NOISE, PEOPLE);
 
     read("people: none");
     assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
@@ -109,9 +112,9 @@ class DataQuestionsTest {
   @Test
   void onlyAYesSkipsNoise() throws IOException {
     read("people: none");
-    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE);
+    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE, PEOPLE);
     assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
-    assertThat(ask(false, true)).containsExactly(NO_PEOPLE, NOISE);
+    assertThat(ask(false, true)).containsExactly(NO_PEOPLE, NOISE, PEOPLE);
     assertThat(home.noise()).isEqualTo(Need.REQUIRED);
   }
 
@@ -155,7 +158,38 @@ class DataQuestionsTest {
     home.remember("no-people.json", true);
     home.remember("no-people-waiver.json", true);
     read("people: none");
-    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE);
+    assertThat(ask()).containsExactly(NO_PEOPLE, NOISE, PEOPLE);
+  }
+
+  @Test
+  void withNoiseTheOwnerSaysWhetherRowsArePeople() throws IOException {
+    read("");
+    assertThat(ask(true, false)).containsExactly(NOISE, PEOPLE);
+    assertThat(said).singleElement().asString().contains("You stay out", "together: COLUMN");
+    assertThat(ask(true)).containsExactly(PEOPLE);
+    assertThat(ask()).isEmpty();
+  }
+
+  @Test
+  void noFurtherQuestionComesWithoutNoiseOrWithAColumnForPeople() throws IOException {
+    read("");
+    assertThat(ask(false)).containsExactly(NOISE);
+    home.rememberNoise(true);
+    read("together: x");
+    assertThat(ask()).isEmpty();
+  }
+
+  @Test
+  void anOwnLoopGetsOneQuestionForEachKindOfData() {
+    List<Question> asked = new ArrayList<>();
+    var questions = new DataQuestions(home, one -> Optional.of(asked.add(one)), _ -> {});
+    for (DataKind kind : List.of(DataKind.IMAGES, DataKind.IMAGES, DataKind.TABLE)) {
+      DataUse loop = DataUse.ofTrainer(true, Optional.of(kind));
+      home.noteTrainer(loop);
+      questions.askAboutOwnLoop(loop);
+      questions.ask();
+    }
+    assertThat(asked).containsExactly(new Question.OwnLoop(), new Question.OwnLoop());
   }
 
   @Test
@@ -163,11 +197,13 @@ class DataQuestionsTest {
     home.cover(Optional.of(DataKind.IMAGES));
     read("window: 4");
     Question series = new Question.Columns(DataKind.WINDOWS);
-    assertThat(ask(true, false)).containsExactly(NOISE, series);
+    Optional<DataKind> windows = Optional.of(DataKind.WINDOWS);
+    assertThat(ask(true, true, false))
+        .containsExactly(new Question.Noise(windows), new Question.OnePerPerson(windows), series);
     assertThat(ask(true)).containsExactly(series);
 
     read("");
-    assertThat(ask(true)).containsExactly(new Question.Columns(DataKind.TABLE));
+    assertThat(ask(true, true)).containsExactly(PEOPLE, new Question.Columns(DataKind.TABLE));
     read("window: 4");
     assertThat(ask()).isEmpty();
   }

@@ -62,7 +62,7 @@ import org.slf4j.LoggerFactory;
  *  POST /v1/partners                                redeems an invitation
  *  GET  /v1/partners                                all partners, with their agents' public keys
  *  PUT  /v1/lost                                    runs whose records the log has lost
- *  PUT  /v1/noise                                   the partner's terms for differential privacy
+ *  PUT  /v1/noise?remarks=OWN_LOOP                  the partner's terms for differential privacy
  *  GET  /v1/log                                     topics with their numbers of partitions
  *  GET  /v1/news/{seen}                             a new tag, once log or partners change
  *  GET  /v1/schemas/{id}                            a schema
@@ -288,7 +288,8 @@ public final class RelayServer implements Service {
         yield bytes("Noted.");
       }
       case "PUT noise" -> {
-        partners.noteTerms(partner.name(), request.text(Request.MAX_TEXT_BYTES));
+        String remarks = request.find("remarks").orElse("");
+        partners.noteTerms(partner.name(), request.text(Request.MAX_TEXT_BYTES) + " " + remarks);
         yield bytes("Noted.");
       }
       case "GET news" -> bytes(news.await(request.word(0)));

@@ -186,6 +186,7 @@ class AbsentPartnersTest extends CoalitionStory {
     return PartnerNode.builder(operator.file(name + ".invitation"), directory.resolve(name))
         .trainer(trainer(beforeStep))
         .keeper(false)
+        .requireNoise(false)
         .trustOperator(true)
         .approver(question -> Optional.of(isSteady || !hasQuorum(question)));
   }

@@ -121,7 +121,8 @@ abstract class CoalitionStory {
     home.subdirectory("");
     home.remember(PartnerFiles.ANY_RECIPE, true);
     home.rememberNoise(false);
-    startJoin(hospital, data, options).answer("yes", "yes");
+    Stream<String> all = Stream.concat(Stream.of("--one-per-person"), Stream.of(options));
+    startJoin(hospital, data, all.toArray(String[]::new)).answer("yes", "yes");
   }
 
   /** Types the command, and answers nothing yet. */

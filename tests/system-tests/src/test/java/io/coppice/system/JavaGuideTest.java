@@ -57,7 +57,7 @@ class JavaGuideTest extends CoalitionStory {
       Files.copy(operator.file("clinic-a.invitation"), clinic.file("clinic-a.invitation"));
       write(clinic.file("patients.csv"), HEAD, patients());
       Machine.Command example = clinic.type(guide.next("clinic.Clinic"));
-      example.answer("yes", "yes");
+      example.answer("yes", "yes", "yes"); // one row per person, the same words, and consent
       example.await("Not everybody has joined");
       found(HEAD, _ -> patients(), "clinic-b", "clinic-c");
       start("--run heart-1 --model logistic --epsilon 7 --data " + clinic.file("patients.csv"));

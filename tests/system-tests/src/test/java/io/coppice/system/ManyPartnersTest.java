@@ -103,7 +103,6 @@ class ManyPartnersTest {
       new ConsentPolicy(member.home).remember(PartnerSets.Word.YES, set);
       member.home.remember(PartnerFiles.CONSENT, true);
       member.home.remember(PartnerFiles.ANY_RECIPE, true); // the runs are short
-      member.home.rememberNoise(false);
     }
   }
 
@@ -129,6 +128,8 @@ class ManyPartnersTest {
       running.add(
           PartnerNode.builder(member.home.file(PartnerFiles.INVITATION), member.home.directory())
               .data(table(member.home.partner()))
+              .requireNoise(false)
+              .confirmOnePerPerson()
               .approver(new TerminalApprover(Reader.of("y\n"), out))
               .listener(event -> out.println(event.text()))
               .start());

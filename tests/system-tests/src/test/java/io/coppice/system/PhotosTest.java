@@ -44,18 +44,31 @@ class PhotosTest extends CoalitionStory {
           photograph(kind, 30, plant.file("photos"));
         }
       }
-      join(plant, "photos", "--trust-operator");
+      // Noise stays required; no person has two photos, the words are the same, and it agrees.
+      startJoin(plant, "photos", "--trust-operator").answer("", "yes", "yes", "yes");
       photograph(unseen, 10, operator.file("test-photos"));
     }
     joins.values().forEach(join -> join.await("Ready."));
 
-    String started =
-        command(
-            "run start --run glass-1",
-            "--model=" + BACKBONE,
-            "--data=" + operator.file("test-photos"),
-            "--coalition=" + operator.file("coalition"));
-    assertThat(started).contains("a new head for 3 classes");
+    Object[] options = {
+      "--model=" + BACKBONE,
+      "--data=" + operator.file("test-photos"),
+      "--coalition=" + operator.file("coalition")
+    };
+    CommandRun refused = attempt("run start --run glass-1", options);
+    assertThat(refused.exitCode()).isOne();
+    ShownOutput.in("docs/camera.md", "cannot have noise, but").assertPrinted(refused.err());
+    assertThat(openLog().runs()).isEmpty();
+    for (var plant : joins.entrySet()) {
+      assertThat(plant.getValue().output()).contains("model for photos cannot have noise");
+      plant.getKey().run("join", "--noise", "optional");
+    }
+    Await.until(
+        "the host knows the answers",
+        () -> attempt("run start --dry-run", options).exitCode() == 0,
+        () -> attempt("run start --dry-run", options).toString());
+
+    assertThat(command("run start --run glass-1", options)).contains("a new head for 3 classes");
     awaitEnd("glass-1");
 
     Machine plant = joins.keySet().iterator().next();

@@ -81,10 +81,13 @@ class PythonPartnersTest {
   private static final Path DIGITS_NETWORK = SCRIPTS.resolve("digits.onnx");
 
   /** The words, the consent and the trust in initial weights. */
-  private static final String ANSWERS = "y\ny\ny\n";
+  private static final String JOINING = "y\ny\ny\n";
 
-  /** The owner of a Flower client is also asked about its own loop. */
-  private static final String CLIENT_ANSWERS = ANSWERS + "y\n";
+  /** The owner first says that runs need no noise. */
+  private static final String ANSWERS = "n\n" + JOINING;
+
+  /** The owner of a Flower client is asked about its own loop instead. */
+  private static final String CLIENT_ANSWERS = "y\n" + JOINING;
 
   private final List<Process> scripts = new ArrayList<>();
   @TempDir private Path directory;
@@ -167,10 +170,7 @@ class PythonPartnersTest {
   void noiseProtectsTheRecordsOfScripts() throws Exception {
     assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
     for (int part = 1; part <= 3; part++) {
-      Path home = Files.createDirectories(directory.resolve("clinic-" + part + "/clinic-" + part));
-      Files.createSymbolicLink(home.resolveSibling("data"), Repository.file("data"));
-      Files.writeString(home.resolve("max-epsilon"), "8\n");
-      clinic(part, Map.of());
+      clinic(part, Map.of("ANSWERS", "\ny\n" + JOINING)); // noise, and one sample per person
     }
     TrainingPlan run = define("noisy", "operator/tumours.npz", "rounds=3", "privacy.epsilon=8");
 
@@ -187,18 +187,35 @@ class PythonPartnersTest {
   }
 
   @Test
+  void aScriptsYesToTheWeightsLetsNoRevealingSettingsThrough() throws Exception {
+    assertThat(start("operator", TUMOURS, Map.of(), "save", "tumours.npz").waitFor()).isZero();
+    for (int part = 1; part <= 3; part++) {
+      clinic(part, Map.of("WARY", "", "ANSWERS", ANSWERS + "\n"));
+    }
+    TrainingPlan probe =
+        define("probe", "operator/tumours.npz", "training.local-steps=1", "training.batch=142");
+    awaitAbsence(probe, "clinic-1-agent", AbsenceReason.CONSENT);
+    assertThat(output("clinic-1")).contains("With a large batch, one sum can show most samples");
+    assertThat(cluster.log(probe).submissions()).isEmpty();
+    cluster.kafka().command(probe.id(), RunAction.FINISH, "", "");
+
+    finish(define("usual", "operator/tumours.npz", "rounds=2"));
+  }
+
+  @Test
   @Tag("platform")
   void ownLoopsNeedConsentAndResumeAfterAKill() throws Exception {
     for (String seed : List.of("1", "2")) {
       assertThat(start("operator", LOOPING, Map.of(), "save", seed).waitFor()).isZero();
     }
     for (String name : List.of("a", "b")) {
-      start(name, LOOPING, Map.of("ANSWERS", ANSWERS + "y\ny\n"), invitation(name));
+      start(name, LOOPING, Map.of("ANSWERS", CLIENT_ANSWERS + "y\n"), invitation(name));
     }
-    assertThat(start("c", LOOPING, Map.of("ANSWERS", ANSWERS + "n\n"), invitation("c")).waitFor())
-        .isOne();
+    assertThat(start("c", LOOPING, Map.of("ANSWERS", "n\n"), invitation("c")).waitFor()).isOne();
     scripts.removeLast();
-    Process victim = start("c", LOOPING, Map.of("ANSWERS", "y\ny\n", "HANGS", ""), invitation("c"));
+    Process victim =
+        start(
+            "c", LOOPING, Map.of("ANSWERS", CLIENT_ANSWERS + "y\n", "HANGS", ""), invitation("c"));
 
     TrainingPlan other = define("other-base", "operator/2.npz", "rounds=1");
     awaitAbsence(other, "a-agent", AbsenceReason.OTHER_NETWORK);
@@ -480,9 +497,7 @@ class PythonPartnersTest {
             "data.classes=[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]");
     // 'coppice join' takes over the answers that a script has got.
     cluster.await("north has answered", () -> output("north").contains("takes part"));
-    for (String file :
-        List.of(
-            "sets.json", PartnerFiles.CONSENT, PartnerFiles.ANY_NETWORK, PartnerFiles.ANY_RECIPE)) {
+    for (String file : List.of("sets.json", PartnerFiles.CONSENT)) {
       Files.copy(directory.resolve("north/north").resolve(file), home.file(file));
     }
     List<String> join =
@@ -490,6 +505,8 @@ class PythonPartnersTest {
             "join",
             invitation("east"),
             "--dir=" + home.directory(),
+            "--noise=optional",
+            "--trust-operator",
             "--data=" + Repository.file("data/mnist"));
     try (JavaProcess _ = Programs.coppice(directory, join).start()) {
       RunLog log = finish(run);
@@ -542,6 +559,8 @@ class PythonPartnersTest {
   private PartnerNode.Builder nd4jPartner(String name, int seed) throws IOException {
     return PartnerNode.builder(Path.of(invitation(name)), directory.resolve(name))
         .trainer(regression(seed))
+        .requireNoise(false)
+        .trustOperator(true)
         .approver(_ -> Optional.of(true));
   }
 
@@ -684,6 +703,10 @@ class PythonPartnersTest {
     if (!Files.exists(home)) {
       Files.createSymbolicLink(
           Files.createDirectory(home).resolve("data"), Repository.file("data"));
+    }
+    if (!name.equals("operator") && !environment.containsKey("WARY")) { // the runs are short
+      new PartnerHome(name, Files.createDirectories(home.resolve(name)))
+          .remember(PartnerFiles.ANY_RECIPE, true);
     }
     ProcessBuilder builder =
         new ProcessBuilder(command)

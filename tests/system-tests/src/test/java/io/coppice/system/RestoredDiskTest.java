@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.linesOf;
 
+import io.coppice.consent.PartnerFiles;
+import io.coppice.consent.PartnerHome;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
 import io.coppice.testing.Repository;
@@ -207,6 +209,8 @@ class RestoredDiskTest extends CoalitionStory {
       List<Command> scripts = new ArrayList<>();
       for (String name : List.of("a", "b", "c")) {
         String invitation = operator.file(name + ".invitation").toString();
+        new PartnerHome(name, Files.createDirectories(all.file(name)))
+            .remember(PartnerFiles.ANY_RECIPE, true); // the runs have unusual lengths
         scripts.add(all.start(python.toString(), script, invitation, "2", "wanted"));
         scripts.getLast().answer("y", "y", "y", "y");
       }

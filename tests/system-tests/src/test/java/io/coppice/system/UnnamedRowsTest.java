@@ -23,6 +23,8 @@ class UnnamedRowsTest extends CoalitionStory {
     Command join = startJoin(hospital("a", Map.of()), rows.toString());
 
     join.await("Do runs need differential privacy?");
-    assertThat(join.output()).contains("Each row counts as one person");
+    join.answer("", "");
+    join.await("You stay out of runs with differential privacy");
+    assertThat(join.output()).contains("from a different person", "save them as a CSV file");
   }
 }

@@ -121,6 +121,8 @@ class VerifyOnceTest {
         PartnerNode.builder(invitation, directory.resolve(name))
             .trainer(trainer(WEIGHTS, beforeStep))
             .openRuns(true)
+            .requireNoise(false)
+            .trustOperator(true)
             .approver(_ -> Optional.of(true));
     if (name.equals("c")) {
       node.listener(event -> toldWithoutKeeper.add(event.text()));

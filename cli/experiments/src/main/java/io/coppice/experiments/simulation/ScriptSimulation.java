@@ -154,6 +154,8 @@ public final class ScriptSimulation {
   private PartnerNode join(String name, Path work) throws InterruptedException {
     return PartnerNode.builder(work.resolve(name + ".invitation"), work.resolve(name))
         .trainer(trainer(name, name.equals(names.getFirst()) ? out : SILENT))
+        .requireNoise(false)
+        .trustOperator(true)
         .approver(_ -> Optional.of(true))
         .listener(event -> tell(name, event))
         .start();

@@ -538,7 +538,7 @@ class DefinitionsTest {
   }
 
   private static Map<String, NoiseTerms> terms(NoiseTerms.Need need) {
-    return Map.of("partner-a", new NoiseTerms(need, 8, 0, false, true));
+    return Map.of("partner-a", new NoiseTerms(need, 8, 0, false, true, Set.of()));
   }
 
   private static LocalData local(Path data, String partition, Overrides given) {

@@ -179,7 +179,9 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   /** Tells the operator this partner's terms for differential privacy. */
   public void tell(NoiseTerms terms) {
-    client.ask(new Request("PUT", "/v1/noise", terms.text().getBytes(UTF_8)));
+    // A relay skips parameters that it does not know, but would refuse such words in the body.
+    String path = "/v1/noise?remarks=" + terms.remarkNames();
+    client.ask(new Request("PUT", path, terms.withoutRemarks().getBytes(UTF_8)));
   }
 
   int partitions(Topic topic) {

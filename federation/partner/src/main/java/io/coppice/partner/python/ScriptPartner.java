@@ -1,5 +1,6 @@
 package io.coppice.partner.python;
 
+import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.PartnerEvent;
@@ -62,6 +63,15 @@ public final class ScriptPartner {
         .ifPresent(least -> UserError.reading("quorum=", () -> builder.quorum(least)));
     options.text("proxy").ifPresent(builder::proxy);
     options.text("maxEpsilon").ifPresent(builder::maxEpsilon);
+    options.text("noise").map("required"::equals).ifPresent(builder::requireNoise);
+    options.text("trustOperator").map(Boolean::valueOf).ifPresent(builder::trustOperator);
+    if (options.fields().path("onePerPerson").asBoolean()) {
+      builder.confirmOnePerPerson();
+    }
+    // Once there is a privacy budget, a refusal would tell 49 samples from 50.
+    if (!home.hasConsented() && home.limit().isEmpty()) {
+      Failures.throwIf(options.text("tooFew"), why -> UserError.failed("%s", why));
+    }
     try (PartnerNode node = builder.start()) {
       pipe.askInBackground();
       screen.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");

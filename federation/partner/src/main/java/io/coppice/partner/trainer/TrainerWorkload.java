@@ -88,7 +88,7 @@ public final class TrainerWorkload implements Workload {
       say.info("Run " + run.id() + " is open: everybody can read your updates.");
     } else if (run.hasDifferentialPrivacy()) {
       say.info(
-          "Run %s has differential privacy. %s The privacy unit is one sample, so a person with several is protected less.",
+          "Run %s has differential privacy. %s Each sample counts as a person.",
           run.id(),
           String.join(" ", PrivacyGuarantee.of(run, () -> TrainingPlans.all(log)).promise()));
     }

@@ -152,16 +152,7 @@ public final class ExpectedSchema {
         hasIdentifier()
             ? "all samples with the same %s; each has a privacy budget of its own"
             : "all samples with the same %s; if that never changes, write 'identifier: %1$s'";
-    return data.personColumn()
-        .map(sentence::formatted)
-        .orElse(
-            switch (data.kind()) {
-              case UNNAMED_ROWS -> "each row";
-              case SIGNALS -> "each sample";
-              case IMAGES -> "each image; to group a person's images, name them like P007_1.png";
-              case TABLE, WINDOWS ->
-                  "each sample; if a column identifies people, write 'together: COLUMN'";
-            });
+    return data.personColumn().map(sentence::formatted).orElse("not named in your data");
   }
 
   /** Whether the owner has declared a column of identifiers that are stable across exports. */
