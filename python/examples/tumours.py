@@ -3,6 +3,8 @@
 python tumours.py save tumours.npz          initial weights, with which the operator defines the run
 python tumours.py clinic-a.invitation 1     takes part; in this example, each clinic has a quarter of a file
 python tumours.py coalition 4               the operator tests the models on the last quarter
+
+These clinics have too few patients for differential privacy, so say no when you are asked about it.
 """
 import sys
 

@@ -100,10 +100,13 @@ def test_what_does_not_fit_is_refused_before_joining(invitation: Path) -> None:
             ("model= takes a torch.nn.Module", {**few, "model": regression}),
             ("must return its arrays, the number of samples", {"client": silent}),
             (r"'epochs' \(KeyError at .*test_flower.py", {"client": broken}),
-            ("only 49 samples", {"client": Client(49)}),
-            ("only 49 samples", few)):
+            ('must be "required" or "optional"', {**few, "noise": True}),
+            ("must be True or False", {**few, "trust_operator": "no"})):
         with pytest.raises(coppice.Refused, match=sentence):
             coppice.join(invitation, directory=invitation, **arguments)  # a later step would fail at this directory
+    for arguments in ({"client": Client(49)}, few):
+        with pytest.raises(coppice.Refused, match="only 49 samples"):
+            coppice.join(invitation, directory=invitation.parent / "a", **arguments)
 
 
 @pytest.fixture

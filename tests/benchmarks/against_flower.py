@@ -120,7 +120,7 @@ def our_coalition(trial):
     server = trial.start(OURS, "host", wire.address, "--port", wire.server_port, "--test-data", DIGITS)
     server.wait_for("Ctrl-C ends it")
     trial.start(OURS, "invite", *PARTNERS).finish()
-    join = partial(trial.start, OURS, "join", "--trust-operator", answers="yes\nyes\n")
+    join = partial(trial.start, OURS, "join", "--trust-operator", "--noise=optional", answers="yes\nyes\n")
     partners = [join(f"{name}.invitation", "--data", trial.digits_of(name)) for name in PARTNERS]
     for partner in partners:
         partner.wait_for(r"Ready\.")

@@ -26,7 +26,8 @@ class Coalition:
 
     def __init__(self, trial, partners, keepers=()):
         self.trial, self.members = trial, {}
-        self.options = ["--data", "pictures.npz", "--trust-operator", *(["--no-keeper"] if keepers else [])]
+        self.options = ["--data", "pictures.npz", "--trust-operator", "--noise=optional", "--one-per-person",
+                        *(["--no-keeper"] if keepers else [])]
         labels = np.arange(200) % 2
         pictures = np.random.default_rng(1).integers(0, 200, (200, 1, SIDE, SIDE)) + 9 * labels[:, None, None, None]
         np.savez(trial.directory / "pictures", x=np.uint8(pictures), y=labels)

@@ -96,8 +96,8 @@ def found(trial, contestant):
              for _ in PARTNERS]
 
     def join(name, *options, **environment):
-        return trial.start(OURS, "join", f"{name}.invitation", "--trust-operator", *options, answers="yes\n" * 5,
-                           **environment)
+        return trial.start(OURS, "join", f"{name}.invitation", "--trust-operator", "--noise=optional", *options,
+                           answers="yes\n" * 5, **environment)
 
     limit = heap(contestant.heap_mebibytes, contestant.heap_mebibytes // 6)
     partners = [join(name, "--data", f"{name}.npz", "--no-keeper", "--proxy", f"http://{link.address}", **limit)

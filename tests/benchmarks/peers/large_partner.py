@@ -32,7 +32,8 @@ def main(network, file, proxy=None):
         print(f"{sum(weights.numel() for weights in model.parameters()):,} parameters")
     else:
         data = torch.utils.data.TensorDataset(torch.randn(SAMPLES, 3, side, side), torch.arange(SAMPLES) % 2)
-        coppice.join(file, model=model, data=data, loss=nn.functional.cross_entropy, open_runs=True, proxy=f"http://{proxy}")
+        coppice.join(file, model=model, data=data, loss=nn.functional.cross_entropy, open_runs=True,
+                     noise="optional", trust_operator=True, proxy=f"http://{proxy}")
         print("Returned.")
 
 

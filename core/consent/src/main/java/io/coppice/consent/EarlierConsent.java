@@ -35,9 +35,15 @@ public record EarlierConsent(PartnerHome home) {
     return state.terms().requiresNoise() ? state.runs().withExceptions() : state.runs();
   }
 
-  /** Only an option can store trust before the first consent, because a script asks after it. */
+  /**
+   * A script asked after the first consent, and deleted the kind of the data. A later {@code join}
+   * has written that again. So the times of three files show if a script may have come in between.
+   */
   private boolean mayBeOfScript() {
-    return written(PartnerFiles.ANY_NETWORK) > written(PartnerFiles.CONSENT)
+    long consent = written(PartnerFiles.CONSENT);
+    long trust = written(PartnerFiles.ANY_NETWORK);
+    long kind = written(PartnerFiles.DATA_KIND);
+    return (consent < kind && consent <= trust && trust <= kind)
         // A copy of the directory may have other times.
         || home.dataKind().isEmpty()
         || home.agreedKind().isEmpty()

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A partner upgrades from a version that asked less, and whose scripts trusted the operator. */
@@ -51,11 +53,14 @@ class EarlierConsentTest {
     new EarlierConsent(home).migrate();
   }
 
-  private void trustAfter(long millis) throws IOException {
+  /** The times count from the first consent. */
+  private void trust(long seconds, long secondsOfKind) throws IOException {
     home.rememberTrust(true);
-    long consent = Files.getLastModifiedTime(home.file(PartnerFiles.CONSENT)).toMillis();
+    Instant consent = Files.getLastModifiedTime(home.file(PartnerFiles.CONSENT)).toInstant();
     Files.setLastModifiedTime(
-        home.file(PartnerFiles.ANY_NETWORK), FileTime.fromMillis(consent + millis));
+        home.file(PartnerFiles.ANY_NETWORK), FileTime.from(consent.plusSeconds(seconds)));
+    Files.setLastModifiedTime(
+        home.file(PartnerFiles.DATA_KIND), FileTime.from(consent.plusSeconds(secondsOfKind)));
   }
 
   private Optional<Subject> question(TrainingPlan run) {
@@ -128,9 +133,10 @@ class EarlierConsentTest {
     assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
   }
 
-  @Test
-  void trustFromAnOptionOfTheFirstStartStays() throws IOException {
-    trustAfter(-2000);
+  @ParameterizedTest
+  @CsvSource({"-2, -1", "0, 0", "60, -1", "-2, 60", "90, 60"})
+  void trustFromAnOptionStays(long seconds, long secondsOfKind) throws IOException {
+    trust(seconds, secondsOfKind);
     upgradeWithout();
     assertThat(home.terms(false).trustsRecipes()).isTrue();
     assertThat(home.hasLostTrust()).isFalse();
@@ -139,7 +145,7 @@ class EarlierConsentTest {
   @ParameterizedTest
   @ValueSource(strings = {"", PartnerFiles.TRAINER_SAMPLES, PartnerFiles.OWN_LOOP})
   void trustThatAScriptMayHaveSetEndsAndItsSeriesAsks(String trace) throws IOException {
-    trustAfter(trace.isEmpty() ? 2000 : -2000);
+    trust(trace.isEmpty() ? 2 : -2, 60);
     if (!trace.isEmpty()) {
       home.remember(trace, true);
     }
