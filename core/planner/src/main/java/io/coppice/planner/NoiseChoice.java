@@ -67,7 +67,9 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
     if (!draft.is(PRIVACY, false)) {
       NoiseChoice choice = of(draft.facts(), CoalitionDefaults.keepers(draft).size());
       choice.applyTo(draft);
-      OpenQuestions.check(draft);
+      if (!choice.names(terms -> terms.need() == Need.UNANSWERED).isEmpty()) {
+        OpenQuestions.check(draft); // all else depends on that answer
+      }
       choice.checkOwnLoops(draft);
     }
   }
@@ -108,7 +110,7 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
         "This training cannot have noise, but the owners of %s require differential privacy. No training was started. You can continue in these ways:%n%s%n"
             + "* If the data describe no people, each owner can allow such runs with 'coppice join --noise optional'.%n"
             + "* With noise, and another training:%n%s",
-        listed(requiring()), withoutNoise(), why.indent(4).stripTrailing());
+        listed(requiring()), withoutNoise(request), why.indent(4).stripTrailing());
   }
 
   private List<String> requiring() {
@@ -248,11 +250,11 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
       lines.add("* With noise, beyond the budget. Each owner is asked to raise its limit:");
       lines.add("    " + line(request.command(), text(wanted)));
     }
-    lines.add(withoutNoise());
+    lines.add(withoutNoise(request));
     return UserError.failed("%s", String.join(System.lineSeparator(), lines));
   }
 
-  private String withoutNoise() {
+  static String withoutNoise(Facts.Request request) {
     return "* Without noise. Readers of the log may then rebuild rows, so each owner who requires noise is asked:%n    %s"
         .formatted(line(request.withoutNoise(), "none"));
   }

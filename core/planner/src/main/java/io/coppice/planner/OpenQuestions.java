@@ -37,6 +37,9 @@ record OpenQuestions(Map<String, NoiseTerms> partners) {
    * the run can wait for the answers instead.
    */
   static void check(RunDraft draft) {
+    if (draft.is(Settings.PRIVACY, false)) {
+      return;
+    }
     var open =
         new OpenQuestions(draft.facts().members().map(Facts.Members::terms).orElse(Map.of()));
     List<String> lines = new ArrayList<>();
@@ -55,7 +58,8 @@ record OpenQuestions(Map<String, NoiseTerms> partners) {
         .filter(_ -> stops || !draft.hasDifferentialPrivacy())
         .ifPresent(lines::add);
     if (stops) {
-      lines.add("No training was started. Repeat this command when they have answered.");
+      lines.add("No training was started. Repeat this command when they have answered, or train:");
+      lines.add(NoiseChoice.withoutNoise(draft.facts().request()));
       throw UserError.failed("%s", String.join(System.lineSeparator(), lines));
     }
     lines.forEach(line -> draft.tell(Diagnostic.warning("open-questions", line)));

@@ -77,6 +77,7 @@ public final class RunPlanner {
     RunDraft draft = new RunDraft(given, facts);
     STEPS.forEach(step -> step.accept(draft));
     TrainingRun run = new DefinitionBuilder(draft).build();
+    OpenQuestions.check(draft); // no answer about people helps a training that cannot have noise
     SizeLimitDefaults.check(draft, run);
     TrafficLimit.check(draft, run);
     CoalitionDefaults.explainQuorum(draft, TrainingPlan.of(run, 0));

@@ -138,7 +138,7 @@ class NoiseChoiceTest {
     "rounds=5, Batch normalisation mixes records"
   })
   void aTrainingThatCannotHaveNoiseListsTheWaysOn(String setting, String cause) {
-    clinic(Need.REQUIRED, 8, 0);
+    clinic(Need.REQUIRED, 8, 0, Remark.LACKS_PEOPLE);
     draft.set("model.file=../learning/src/test/resources/onnx/resnet8.onnx").set(setting);
     assertThatThrownBy(() -> epsilon(null))
         .hasMessageContainingAll(

@@ -3,7 +3,9 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
+import io.coppice.testing.Await;
 import io.coppice.testing.Repository;
+import io.coppice.testing.ShownOutput;
 import java.awt.Color;
 import java.awt.Graphics2D;
 import java.awt.image.BufferedImage;

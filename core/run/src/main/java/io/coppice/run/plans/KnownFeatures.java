@@ -108,7 +108,7 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
     return warning(
         setting.map(Setting::key).orElse(used.field())
             + used.value().map(value -> " " + SettingType.word(value)).orElse(""),
-        option.map("use %s instead"::formatted).orElse("they must upgrade"));
+        option.map("use %s instead"::formatted).orElse("wait until they have"));
   }
 
   /** Like {@link #warnings}, for the earlier runs of a series, which partners verify, too. */
