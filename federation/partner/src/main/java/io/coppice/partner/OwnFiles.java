@@ -8,7 +8,7 @@ import io.coppice.consent.PreprocessingConsent;
 import io.coppice.data.table.checks.MappingAdvice;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.partner.models.LabelCheck;
-import io.coppice.partner.models.LocalBaseline;
+import io.coppice.partner.models.ModelCollector;
 import io.coppice.partner.models.Provenance;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.privacy.GaussianAccountant;
@@ -40,7 +40,7 @@ final class OwnFiles implements PartnerData {
   private final EventLog log;
   private final BooleanSupplier isWithdrawn;
   private final Consumer<List<String>> rejoin;
-  private final LocalBaseline baseline;
+  private final ModelCollector baseline;
 
   /** Identifies the messages shown since the data last changed, so that none is repeated. */
   private final Set<Object> told = ConcurrentHashMap.newKeySet();
@@ -60,7 +60,7 @@ final class OwnFiles implements PartnerData {
     home = setup.home();
     owner = setup.owner();
     data = setup.data().orElseThrow();
-    baseline = new LocalBaseline(home, log, setup.device(), data, owner);
+    baseline = new ModelCollector(home, log, setup.device(), data, owner);
     baseline.onNewSamples();
   }
 

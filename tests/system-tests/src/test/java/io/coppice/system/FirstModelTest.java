@@ -6,7 +6,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
-import io.coppice.partner.models.LocalBaseline;
+import io.coppice.partner.models.ModelCollector;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.TrainingPlan;
@@ -89,7 +89,7 @@ class FirstModelTest extends CoalitionStory {
 
     List<Diagnostic> said = new ArrayList<>();
     LocalDataSource data = new LocalDataSource(home, hospital.file("patients.csv"), said::add);
-    LocalBaseline models = new LocalBaseline(home, log, new SharedDevice(1), data, said::add);
+    ModelCollector models = new ModelCollector(home, log, new SharedDevice(1), data, said::add);
     models.onRuns(Set.of(run.id()), Set.of());
     models.computeNext();
     assertThat(home.file("current")).doesNotExist();

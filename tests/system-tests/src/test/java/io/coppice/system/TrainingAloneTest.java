@@ -6,7 +6,7 @@ import io.coppice.agent.SharedDevice;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
-import io.coppice.partner.models.LocalBaseline;
+import io.coppice.partner.models.ModelCollector;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 @Tag("modes")
 class TrainingAloneTest extends CoalitionStory {
 
-  private LocalBaseline models;
+  private ModelCollector models;
 
   @Test
   void itGivesWayToALaterModelAndThenStartsAgain() throws Exception {
@@ -44,7 +44,7 @@ class TrainingAloneTest extends CoalitionStory {
           }
         };
     LocalDataSource data = new LocalDataSource(home, hospital.file("patients.csv"), say);
-    models = new LocalBaseline(home, openLog(), new SharedDevice(1), data, say);
+    models = new ModelCollector(home, openLog(), new SharedDevice(1), data, say);
     models.computeNext();
     assertThat(home.file("current/model.onnx")).exists();
     assertThat(said).noneMatch(line -> line.contains("Against alone"));

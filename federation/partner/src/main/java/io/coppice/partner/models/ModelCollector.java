@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  * because they may hold erased rows. They are interrupted only if a run ends meanwhile, so that its
  * model is fetched first.
  */
-public final class LocalBaseline {
+public final class ModelCollector {
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
   private static final Duration MAX_PAUSE = Duration.ofHours(1);
@@ -89,7 +89,7 @@ public final class LocalBaseline {
   /** Whether a run was open during personalisation, since the last check for new models. */
   private boolean hasMetRun;
 
-  public LocalBaseline(
+  public ModelCollector(
       PartnerHome home, EventLog log, SharedDevice device, LocalDataSource data, Notifier say) {
     this.home = home;
     this.log = log;
