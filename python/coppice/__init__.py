@@ -90,9 +90,10 @@ def join(
     Raises:
         Refused: If the arguments or the invitation are unusable, you have too few samples, the relay turns you away,
             or you cannot take part in the run that you want.
-        SuspectModel: A kind of Refused, after a run whose mean update was far longer than your own, or whose model
-            scores far worse on your samples than its first one. Also after a run that a withdrawal has interrupted,
-            unless another run will continue it. The model then has the weights that it had before this call.
+        SuspectModel: A kind of Refused, if the model is no better than guessing, if it scores far worse on your
+            samples than the run's first one, or if a mean update was far longer than your own. With differential
+            privacy, only published scores count, and yours cause a warning. Also after a run that a withdrawal has
+            interrupted, unless another run will continue it. The model then has the weights from before this call.
         KeyboardInterrupt: After Ctrl-C. But if your run is finished, and you only stay for others, Ctrl-C returns.
     """
     _check_one_process()
@@ -142,7 +143,7 @@ def simulate(
         step: Instead of loss, for other data than pairs. step(model, batch) gives the loss of a batch.
         device: Where to train, such as "cuda". By default, the model stays where it is.
         test: test(model) returns named numbers, such as {"dice": 0.8}. With loss or step, it may be a data set
-            instead. It runs before the first round, after each, and twice more for the final check.
+            instead. It runs before the first round, after each, and up to three times for the final check.
         rounds: How often the partners train and average. By default, as many as 'coppice run start' would choose.
         density: The share of the trainable weights that pruning leaves, such as 0.3.
             Biases, embeddings and layers with weight_norm stay whole.
@@ -157,7 +158,7 @@ def simulate(
         Refused: If the arguments are unusable, or a real partner could not take part. Errors of your own functions
             reach you unchanged.
         SuspectModel: A kind of Refused, if one partner's updates had a far larger norm than another's, or if the
-            last model scores far worse than the first.
+            last model is no better than guessing, or scores far worse than the first.
     """
     from coppice._simulation import Partner, Simulation, divided, kept_by_script, private_directory
 

@@ -26,6 +26,8 @@ NEEDS_CLASSES = (
 # The words by which the name of a score tells whether lower is better, or whether 1 is perfect.
 LOSS_WORDS = {"loss", "error", "mae", "mse", "nll", "rmse"}
 QUALITY_WORDS = {"acc", "accuracy", "auc", "auroc", "dice", "f1", "iou", "miou", "r2"}
+GUESSING_SCORES = {"auc": 0.525, "auroc": 0.525, "r2": 0}  # up to these, as in Skill.java
+OTHER_CURVES = {"pr", "prc", "precision", "partial"}  # guessing has another area under them
 SUFFIXES = {"WEIGHT": "weight", "BIAS": "bias", "RUNNING_MEAN": "running_mean", "RUNNING_VARIANCE": "running_var"}
 
 
@@ -74,6 +76,7 @@ class Tested:
     loss: float
     judged: Judged = Judged()
     named: dict[str, float] | None = None  # the scores of a script's own test function
+    loss_of_mean: float = math.nan  # of always answering the targets' mean, if these are numbers
 
     @staticmethod
     def of(returned: Any) -> "Tested":
@@ -92,15 +95,32 @@ class Tested:
         """The first quality and the first loss among the scores, as far as their names tell."""
         found: dict[str, float] = {}
         for name, value in self.scores().items():
-            words = set(re.split("[^a-z0-9]+", name.lower()))
+            words = words_of(name)
             if words & LOSS_WORDS:
                 found.setdefault("loss", math.inf if math.isnan(value) else value)
             elif words & QUALITY_WORDS:
                 found.setdefault("quality", value)
         return found
 
+    def evidence(self) -> Record | None:
+        """What shows whether the model beats guessing, for ScriptTrainer.java; None if these scores do not."""
+        if answers := self.judged.answers:
+            # With a loss such as Poisson's, outputs are not in the targets' unit, so R² says nothing.
+            if "squaredError" in answers and self.loss < self.loss_of_mean and not self.scores()["r2"] > 0:
+                return {"beatsGuessing": True}
+            return {"answers": answers, "samples": int(self.samples)}
+        for name, value in self.scores().items():
+            for word in words_of(name) & GUESSING_SCORES.keys():
+                if not math.isnan(value) and not words_of(name) & OTHER_CURVES:
+                    return {"beatsGuessing": (value / 100 if value > 1 else value) > GUESSING_SCORES[word]}
+        return None
+
     def __str__(self) -> str:
         return ", ".join(f"{name.replace('_', ' ')} {value:.4f}" for name, value in self.scores().items())
+
+
+def words_of(name: str) -> set[str]:
+    return set(re.split("[^a-z0-9]+", name.lower()))
 
 
 def figures(accuracy: float, answers: Record | None) -> dict[str, float]:

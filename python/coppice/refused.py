@@ -23,8 +23,8 @@ class Refused(Exception):  # noqa: N818  it is no fault of the script
 class SuspectModel(Refused):
     """The run has ended, but you do not get its weights.
 
-    Another partner's updates may have ruined them, or a withdrawal has interrupted their training.
-    You can still take part in further runs, so a loop over several runs should catch it.
+    They are no better than guessing, another partner's updates may have ruined them, or a withdrawal has interrupted
+    their training. You can still take part in further runs, so a loop over several runs should catch it.
     """
 
 

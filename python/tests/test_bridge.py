@@ -103,3 +103,23 @@ def test_a_model_is_scored_by_what_the_names_tell(returned: Any, expected: dict[
     trainer = SgdTrainer(torch.nn.Linear(4, 3), samples(), cross_entropy, "cpu", lambda _: returned)
     score = own_score(trainer, 0 * trainer.network.vector())
     assert {name: score.get(name) for name in expected} == expected
+
+
+@pytest.mark.parametrize(("returned", "beats"), [
+    ({"accuracy": 0.95, "val_auc": 0.5}, False), ({"AUC": 80}, True), ({"r2": -16.5}, False), ({"r2": 0.1}, True),
+    ({"pr_auc": 0.3}, None), ({"accuracy": 0.1}, None)])
+def test_some_names_tell_what_guessing_scores(returned: dict[str, float], beats: bool | None) -> None:
+    trainer = SgdTrainer(torch.nn.Linear(4, 3), samples(), cross_entropy, "cpu", lambda _: returned)
+    *named, own = own_score(trainer, trainer.network.vector())["evidence"]
+    assert named == ([] if beats is None else [{"beatsGuessing": beats}])
+    assert sum(own["answers"]["samples"]) == own["samples"] == 60
+
+
+def test_outputs_in_another_unit_than_the_targets_are_judged_by_the_loss() -> None:
+    inputs = torch.linspace(3, 5, 60)[:, None]
+    model, data = torch.nn.Linear(1, 1, bias=False), torch.utils.data.TensorDataset(inputs, inputs.exp())
+    torch.nn.init.ones_(model.weight)
+    poisson, squared = (
+        own_score(trainer := SgdTrainer(model, data, loss, "cpu", None), trainer.network.vector())["evidence"]
+        for loss in (torch.nn.PoissonNLLLoss(), torch.nn.MSELoss()))
+    assert poisson == [{"beatsGuessing": True}] and "answers" in squared[0]

@@ -51,7 +51,7 @@ def measure(trial, coalition, name, options):
     run = trial.start(OURS, *f"run start --run {name} --watch --data operator.npz {COMMON} {options}".split())
     run.finish()
     for partner in partners:
-        partner.wait_for(rf"is now the \w+ model of {name}|{name}\b.*(no better model|is stored)")
+        partner.wait_for(rf"is now the \w+ model of {name}|{name}\b.*(no better model|is stored|model use)")
     up, down, partner_cpu, host_cpu = (spent() - before).max(0)
     trial.start(OURS, "audit", "verify", name).wait_for("is verified")
     accuracy = run.printed(ACCURACY)[-1][1][1]

@@ -163,9 +163,11 @@ def scores(tested: Tested | None) -> Record:
 def own_score(trainer: Trainer, parameters: Floats) -> Record:
     """The fields of OwnScore.java, from the test data, or else from the training data. A failure ends nothing."""
     try:
-        for test in (trainer.test, trainer.test_own):
-            if (tested := test(parameters)) and (found := tested.comparable()):
-                return {**found, "samples": int(tested.samples)}
+        tests = [tested for test in (trainer.test, trainer.test_own) if (tested := test(parameters))]
+        evidence = [found for tested in tests if (found := tested.evidence())]
+        for tested in tests:
+            if scored := tested.comparable():
+                return {**scored, "samples": int(tested.samples), "evidence": evidence}
     except Exception as e:
         return {"refused": f"Your script fails with {e!r}.", "reason": "SCRIPT"}
     return {}

@@ -1,5 +1,6 @@
 """Judges what a network answers to a test set, by the same figures as Coppice's own evaluation."""
 
+import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -39,6 +40,13 @@ def middle(loss: Any, outputs: torch.Tensor, targets: torch.Tensor) -> float:
     half = torch.full_like(outputs[:1], 0.5)
     costs = [loss(half, torch.full_like(targets[:1], label)) for label in (0, 1)]
     return 0.5 if torch.isclose(*costs) else 0
+
+
+def loss_of_mean(loss: Any, outputs: Any, targets: Any, found: Answers | None) -> float:
+    """The loss of answering a batch's mean target; NaN unless the network has one output."""
+    if not found or found.classes > 1:
+        return math.nan
+    return float(loss(torch.full_like(outputs, float(targets.float().mean())), targets))
 
 
 def judged(batches: list[Answers | None], middle: Callable[[], float]) -> Judged:

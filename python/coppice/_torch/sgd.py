@@ -14,7 +14,7 @@ from coppice._privacy.anonymity import Anonymity
 from coppice._privacy.randomness import Randomness
 from coppice._privacy.samples import content
 from coppice._torch.compact import without_cut_units
-from coppice._torch.metrics import answers, judged, middle
+from coppice._torch.metrics import answers, judged, loss_of_mean, middle
 from coppice._torch.network import Network, Tensors, keeping_modes
 from coppice._torch.trainer import Test, TorchTrainer, check_samples, is_function
 from coppice._trainer import NEEDS_CLASSES, NO_VALUES, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
@@ -308,7 +308,7 @@ class SgdTrainer(TorchTrainer):
 
     def test_on(self, data: Dataset[Any], chosen: range, parameters: Floats) -> Tested:
         self.load(parameters)
-        count, total = len(chosen), 0.0
+        count, total, of_mean = len(chosen), 0.0, 0.0
         found = []
         with keeping_modes(self.network.model), torch.no_grad():
             self.network.model.eval()
@@ -322,5 +322,7 @@ class SgdTrainer(TorchTrainer):
                     outputs, targets = self.network.model(batch[0]), batch[1]
                     loss = self.loss(outputs, targets)
                     found.append(answers(outputs, targets))
+                    of_mean += loss_of_mean(self.loss, outputs, targets, found[-1]) * len(samples)
                 total += float(loss) * len(samples)
-            return Tested(count, total / count, judged(found, lambda: middle(self.loss, outputs, targets)))
+            result = judged(found, lambda: middle(self.loss, outputs, targets))
+            return Tested(count, total / count, result, loss_of_mean=of_mean / count)

@@ -1,5 +1,6 @@
 """Whole simulations, with the clone's build of Coppice."""
 
+import contextlib
 import os
 import re
 import runpy
@@ -108,6 +109,36 @@ def test_with_noise_a_far_worse_score_only_warns(capfd: pytest.CaptureFixture[st
         test=lambda tested: {"accuracy": 0.95 if next(tested.parameters()).equal(first) else 0.2})
     said = "".join(capfd.readouterr())
     assert "the noise may be too strong" in said and "No seed fixes the noise" in said
+
+
+@pytest.mark.parametrize("has_noise", [False, True])
+def test_a_first_model_that_guesses_is_held_back_unless_noise_must_hide_that(
+        has_noise: bool, capfd: pytest.CaptureFixture[str]) -> None:
+    inputs = torch.randn(140, 1)
+    data = [torch.utils.data.TensorDataset(inputs, sign * inputs) for sign in (1, 1, -1)]
+    model = torch.nn.Linear(1, 1)
+    with contextlib.nullcontext() if has_noise else pytest.raises(coppice.SuspectModel, match="guessing on your"):
+        coppice.simulate(
+            model=model, data=data, loss=torch.nn.MSELoss(), rounds=2,
+            settings={"privacy.epsilon": 8} if has_noise else {})
+    assert ("You still get it" in "".join(capfd.readouterr())) == has_noise
+
+
+def test_with_noise_a_published_score_holds_a_model_back() -> None:
+    inputs = torch.randn(200, 1)
+    with pytest.raises(coppice.SuspectModel, match="no better than guessing on 200 test samples"):
+        coppice.simulate(
+            model=torch.nn.Linear(1, 1), data=torch.utils.data.TensorDataset(inputs, inputs), loss=torch.nn.MSELoss(),
+            test=torch.utils.data.TensorDataset(inputs, inputs + 30), rounds=2, settings={"privacy.epsilon": 8})
+
+
+def test_a_loop_that_does_not_beat_a_network_of_zeros_is_held_back() -> None:
+    def test(model: torch.nn.Module) -> dict[str, float]:
+        inputs, targets = samples(300).tensors
+        return {"loss": float(cross_entropy(model(inputs), (targets + 1) % 3))}
+
+    with pytest.raises(coppice.SuspectModel, match="no better than guessing on your samples"):
+        coppice.simulate(model=torch.nn.Linear(4, 3), data=samples(180), train=shuffling, test=test, rounds=2)
 
 
 def test_settings_may_be_booleans_and_no_score_is_lost() -> None:

@@ -13,13 +13,19 @@ import io.coppice.learning.training.NumberMetrics;
  *     outputs are not numbers
  * @param samples how many samples were scored; 0 if that is unknown
  */
-public record OwnScore(double quality, double loss, long samples) {
+public record OwnScore(double quality, double loss, long samples, Skill skill) {
 
   /** Smaller drops of the quality happen in honest runs, when partners have different data. */
   private static final double MIN_DROP = 0.1;
 
   /** A model that has memorised the samples has a loss near 0, which any training multiplies. */
   private static final double MIN_RISE = 0.5;
+
+  /** If guessing reaches this quality, a class is rare, and the quality alone says little. */
+  private static final double IMBALANCED = 0.75;
+
+  /** A loss must be lower than that of guessing by this share. */
+  private static final double MIN_GAIN = 0.01;
 
   private static final int ASSUMED_SAMPLES = 100;
 
@@ -30,7 +36,8 @@ public record OwnScore(double quality, double loss, long samples) {
             ? numbers.r2().orElse(Double.NaN)
             : result.accuracy();
     double loss = Double.isNaN(result.meanLoss()) ? Double.POSITIVE_INFINITY : result.meanLoss();
-    return new OwnScore(quality, loss, result.samples());
+    return new OwnScore(
+        quality, loss, result.samples(), Skill.of(result.metrics(), result.samples(), Skill.PROOF));
   }
 
   /** Whether a loss has more than doubled, and has risen by more than 0.5. */
@@ -47,12 +54,34 @@ public record OwnScore(double quality, double loss, long samples) {
     if (Double.isNaN(quality + earlier.quality) || Double.isInfinite(loss)) {
       return isFarHigherLoss(loss, earlier.loss);
     }
-    double perfect = Math.max(quality, earlier.quality) > 1 ? 100 : 1;
+    double perfect = perfect(earlier);
     double drop = (earlier.quality - quality) / perfect;
     double error = 1 - earlier.quality / perfect;
-    double chance = 1 / Math.sqrt((double) (samples > 0 ? samples : ASSUMED_SAMPLES));
     boolean lossDisagrees = loss - earlier.loss < Math.abs(earlier.loss) / 2;
-    return error < 0.5 && drop > Math.max(error, MIN_DROP + chance) && !lossDisagrees;
+    return error < 0.5 && drop > Math.max(error, MIN_DROP + chance()) && !lossDisagrees;
+  }
+
+  /**
+   * Judges scores whose baseline only the owner's script knows, by those of a model that ignores
+   * its input. That model may be a poor guess, so beating it proves nothing.
+   */
+  public Skill against(OwnScore constant) {
+    double gain = (quality - constant.quality) / perfect(constant);
+    boolean hasLoss = Double.isFinite(loss + constant.loss);
+    boolean lossFails = !hasLoss || constant.loss - loss <= MIN_GAIN * Math.abs(constant.loss);
+    boolean isImbalanced = !hasLoss && constant.quality / perfect(constant) > IMBALANCED;
+    boolean qualityFails =
+        Double.isNaN(gain) ? hasLoss : isImbalanced ? gain < -0.5 : gain <= chance() / 2;
+    return lossFails && qualityFails ? Skill.GUESSING : Skill.UNKNOWN;
+  }
+
+  private double perfect(OwnScore other) {
+    return Math.max(quality, other.quality) > 1 ? 100 : 1;
+  }
+
+  /** Two standard errors of a share, at most. */
+  private double chance() {
+    return 1 / Math.sqrt((double) (samples > 0 ? samples : ASSUMED_SAMPLES));
   }
 
   /** Such as {@code score 0.950, loss 0.210}. */

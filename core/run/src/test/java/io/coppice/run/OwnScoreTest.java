@@ -32,8 +32,27 @@ class OwnScoreTest {
       double loss,
       int samples,
       boolean isFar) {
-    OwnScore first = new OwnScore(firstQuality, firstLoss, samples);
+    OwnScore first = new OwnScore(firstQuality, firstLoss, samples, Skill.UNKNOWN);
 
-    assertThat(new OwnScore(quality, loss, samples).isFarBelow(first)).as(story).isEqualTo(isFar);
+    assertThat(new OwnScore(quality, loss, samples, Skill.UNKNOWN).isFarBelow(first)).as(story).isEqualTo(isFar);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "nothing is learnt, 0.1, 2.3, 0.12, 2.29, GUESSING",
+    "the same in percent and without a loss, 10, NaN, 12, NaN, GUESSING",
+    "only a loss, NaN, 1, NaN, 17, GUESSING",
+    "a lower loss, NaN, 1, NaN, 0.9, UNKNOWN",
+    "a rare class is ranked but never named, 0.95, 0.69, 0.95, 0.15, UNKNOWN",
+    "a rare class is found at the cost of accuracy, 0.95, NaN, 0.85, NaN, UNKNOWN",
+    "swapped labels with a rare class, 0.95, NaN, 0.1, NaN, GUESSING",
+    "an overconfident good model, 0.5, 0.69, 0.8, 0.9, UNKNOWN",
+    "no score, NaN, NaN, NaN, NaN, UNKNOWN"
+  })
+  void namedScoresAreComparedWithConstantAnswers(
+      String story, double guessed, double guessedLoss, double quality, double loss, Skill skill) {
+    OwnScore constant = new OwnScore(guessed, guessedLoss, 0, Skill.UNKNOWN);
+
+    assertThat(new OwnScore(quality, loss, 0, Skill.UNKNOWN).against(constant)).as(story).isEqualTo(skill);
   }
 }

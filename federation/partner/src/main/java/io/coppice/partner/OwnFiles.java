@@ -146,6 +146,7 @@ final class OwnFiles implements PartnerData {
       // as this one ends.
       new Provenance(home, log)
           .doubt(run)
+          .filter(_ -> run.algorithm().trainsNetwork())
           .map(
               why ->
                   Diagnostic.warning(

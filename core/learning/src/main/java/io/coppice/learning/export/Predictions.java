@@ -2,6 +2,7 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.format;
 
+import java.util.IntSummaryStatistics;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Target;
@@ -441,6 +442,34 @@ public final class Predictions {
         byClass.apply(c -> Stream.of(counts).mapToInt(row -> row[c]).sum()),
         byClass.apply(c -> counts[c][c]),
         OptionalDouble.empty());
+  }
+
+  /** The metrics of telling one class from all others, with the AUC of its probability. */
+  public ClassMetrics againstRest(int label) {
+    int[] all = labelled();
+    IntUnaryOperator truth = i -> inputs.label(i) == label ? 1 : 0;
+    IntUnaryOperator answer = i -> predicted[i] == label ? 1 : 0;
+    Function<IntStream, List<Integer>> count =
+        sides -> {
+          IntSummaryStatistics ones = sides.summaryStatistics();
+          return List.of((int) (ones.getCount() - ones.getSum()), (int) ones.getSum());
+        };
+    return new ClassMetrics(
+        count.apply(IntStream.of(all).map(truth)),
+        count.apply(IntStream.of(all).map(answer)),
+        count.apply(
+            IntStream.of(all).filter(i -> truth.applyAsInt(i) == answer.applyAsInt(i)).map(truth)),
+        ClassMetrics.aucOf(all, i -> Math.log(values[i][label] / (1 - values[i][label])), truth));
+  }
+
+  /** R² on the labelled samples of a regression; empty if all true values are the same. */
+  public OptionalDouble r2() {
+    double[] truths = IntStream.of(labelled()).mapToDouble(i -> truth(i, 0)).toArray();
+    double mean = DoubleStream.of(truths).average().orElse(0);
+    return DoubleStream.of(truths).allMatch(x -> x == truths[0])
+        ? OptionalDouble.empty()
+        : OptionalDouble.of(
+            1 - squaredError() / DoubleStream.of(truths).map(x -> (x - mean) * (x - mean)).sum());
   }
 
   /** Describes the score on these labelled samples, such as {@code AUC 0.9812, accuracy 0.9485}. */

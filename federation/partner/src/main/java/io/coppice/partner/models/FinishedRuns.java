@@ -53,6 +53,14 @@ final class FinishedRuns {
 
   private static final Duration FIRST_TEST = Duration.ofSeconds(30);
 
+  /** Whether a model is offered to the partner. */
+  private enum Offer {
+    YES,
+    NO,
+    /** It is read in vain, so that the operator cannot tell which model is in use. */
+    ONLY_READ
+  }
+
   /** Receives the verified models. */
   interface Taker {
     /**
@@ -283,11 +291,9 @@ final class FinishedRuns {
       store.retract(series, run.id()); // so that the new choice meets the same rival as elsewhere
     }
     SizeLimit sizeLimit = SizeLimit.of(run.definition());
-    boolean hasModel =
-        run.algorithm().predictsAfter(run, round)
-            && (round >= 0 || needsInitialModel(run, series, sizeLimit));
-    if (hasModel) {
-      handOver(view, round, series, taker);
+    Offer offer = round >= 0 ? Offer.YES : offerOfInitial(run, series, sizeLimit);
+    if (run.algorithm().predictsAfter(run, round) && offer != Offer.NO) {
+      handOver(view, round, series, offer, taker);
     } else {
       var _ = assess(view);
       sayNoGain(run);
@@ -299,17 +305,19 @@ final class FinishedRuns {
   /**
    * Whether to offer a run's initial model, if that is its best. The owner may have rejected that
    * model before, so it is offered again only if the one in use exceeds the size or compute limit.
-   * A suspect model counts as one in use, so that the reads stay the same. The model of an
+   * A model that was held back counts as one in use, so that the reads stay the same. The model of an
    * interrupted run was never offered.
    */
-  private boolean needsInitialModel(TrainingPlan run, String series, SizeLimit sizeLimit) {
-    boolean hasOther =
-        store.baseOf(series).filter(base -> !base.equals(store.newestOf(run.id()))).isPresent()
-            || store.hasSuspect(series);
-    return !KnownNetwork.hasPublicStart(run.definition())
-        && (gate.inheritedInterruption(run).isPresent()
-            || !hasOther
-            || store.bestBeyond(series, sizeLimit).isPresent());
+  private Offer offerOfInitial(TrainingPlan run, String series, SizeLimit sizeLimit) {
+    if (KnownNetwork.hasPublicStart(run.definition())) {
+      return Offer.NO;
+    }
+    if (gate.inheritedInterruption(run).isPresent()
+        || !store.hasOther(series, run.id())
+        || store.bestBeyond(series, sizeLimit).isPresent()) {
+      return Offer.YES;
+    }
+    return store.hasBeyond(series, sizeLimit) ? Offer.ONLY_READ : Offer.NO;
   }
 
   private Lineage.Replay replay(RunView view, int round) throws InterruptedException {
@@ -323,27 +331,24 @@ final class FinishedRuns {
         .ifPresent(name -> say.warning("over-size-limit", kept, name, sizeLimit.options()));
   }
 
-  private Assessment.Level assess(RunView view) {
+  private Assessment assess(RunView view) {
     Assessment assessment = Assessment.of(view);
     assessment.diagnostic().ifPresent(line -> say.accept(line.about(view.run().id())));
-    return assessment.level();
+    return assessment;
   }
 
   private void sayNoGain(TrainingPlan run) {
     say.info("Run %s produced no better model, so nothing changes for you.", run.id());
   }
 
-  private void handOver(RunView view, int round, String claimedSeries, Taker taker)
+  private void handOver(RunView view, int round, String claimedSeries, Offer offer, Taker taker)
       throws IOException, InterruptedException {
     TrainingPlan run = view.run();
     Lineage.Replay replay = replay(view, round);
     if (run.hasDifferentialPrivacy()) {
       view.validation().prove(replay.scores());
     }
-    if (assess(view) == Assessment.Level.USELESS) {
-      sayNoGain(run);
-      return;
-    }
+    Assessment assessment = assess(view);
     ModelCard card = ModelCard.of(TrainedModels.of(log, run, replay.model()), log, view).rounded();
     if (!card.sizeLimit().holds(card.model())) {
       say.info(
@@ -351,8 +356,15 @@ final class FinishedRuns {
           run.id(), card.sizeLimit().options());
       return;
     }
-    gate.score(run, replay.model(), model -> Optional.of(taker.score(run, model)), say);
+    var _ = gate.score(run, replay.model(), model -> Optional.of(taker.score(run, model)), say);
     ModelGate.Verdict verdict = gate.check(view, replay);
+    if (offer == Offer.ONLY_READ) {
+      sayNoGain(run);
+      return;
+    }
+    if (assessment.level() == Assessment.Level.USELESS) {
+      card.suspect(assessment.diagnostic().orElseThrow());
+    }
     verdict.mark(card);
     if (verdict.originGap().isPresent()) {
       say.info(

@@ -1,5 +1,10 @@
 package io.coppice.partner.models;
 
+import static io.coppice.common.Preconditions.unless;
+
+import io.coppice.common.Figures;
+import java.util.function.Supplier;
+import io.coppice.run.Skill;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
@@ -25,8 +30,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Uses a partner's data to decide whether a retrained federated ("common") model replaces the best
- * one so far. Personalised models are never compared, because they have memorised earlier rows.
+ * Uses a partner's data to decide whether a federated ("common") model becomes the best one of its
+ * series. Personalised models are never compared, because they have memorised earlier rows.
  *
  * @param series the id of the first run in the chain of retrainings
  * @param train the partner's training data, before preprocessing
@@ -52,6 +57,9 @@ record ModelChoice(
 
   private static final int RECENT_MODELS = 12;
 
+  /** The code of the warning about a run whose best model is no better than guessing. */
+  private static final String USELESS_RUN = "run-useless";
+
   /** A model that predicts each data set only once, although several checks need the result. */
   private record Contender(TrainedModel model, Map<Dataset, Predictions> known) {
 
@@ -63,6 +71,40 @@ record ModelChoice(
       return known.computeIfAbsent(data, _ -> new Predictions(model, data));
     }
   }
+
+  /** What becomes of an offered model. */
+  private enum Outcome {
+    USE,
+    /** It is used whatever its score, because the model in use no longer fits the device. */
+    REPLACE_OUTGROWN,
+    HOLD_BACK,
+    /** It is held back, and offered again once the partner's export is sound. */
+    WAIT
+  }
+
+  /**
+   * @param objection the first check that the model fails, as the rest of a sentence about it
+   */
+  private record Decision(Outcome outcome, Optional<String> objection) {}
+
+  /**
+   * An offered model with all that the checks need to know.
+   *
+   * @param best the name of the model that it would replace
+   * @param judge that model, or else the offered one
+   * @param canCompare whether the partner's labels can be trusted to rank two models
+   * @param waits whether the partner's export looks damaged
+   * @param guesses the predictions that show it to be no better than guessing, if any do
+   */
+  private record Candidate(
+      ModelCard card,
+      Contender offered,
+      Optional<String> best,
+      Optional<ModelCard> old,
+      Contender judge,
+      boolean canCompare,
+      boolean waits,
+      Optional<Predictions> guesses) {}
 
   /** Stores the model, puts it into use if it passes the checks, and returns its name. */
   String offer(ModelCard common) throws IOException {
@@ -78,6 +120,12 @@ record ModelChoice(
   }
 
   private String offer(ModelCard common, Optional<String> storedAs) throws IOException {
+    Candidate candidate = examine(common);
+    return carryOut(decide(candidate), candidate, storedAs);
+  }
+
+  /** Tests a model on the partner's data, and notes the results on its card. */
+  private Candidate examine(ModelCard common) throws IOException {
     Optional<String> best = store.baseOf(series).filter(this::isReadable);
     Optional<ModelCard> old = best.map(store::common).map(ModelCard::read);
     Contender offered = new Contender(common.model());
@@ -91,69 +139,130 @@ record ModelChoice(
     if (canCompare) {
       test(common, own, offered.on(own), isUnseen);
     }
-    common.suspicion().ifPresent(say);
-    Optional<String> objection =
-        common
-            .suspicion()
-            .map(
-                why ->
-                    why.code().equals(ModelGate.INTERRUPTED)
-                        ? "is from an interrupted training"
-                        : "may be ruined")
-            .or(() -> old.flatMap(card -> objection(card, common, canCompare)));
-    if (objection.isEmpty() && store.isSettled(series, common.model().run())) {
-      objection = Optional.of("is from a run that ended before you chose a model by hand");
-    }
-    if (objection.isEmpty() && (!canCompare || !isUnseen)) {
-      objection =
-          old.filter(card -> isWorseBranch(common, card))
-              .map(_ -> "is clearly worse on the operator's test data");
-    }
     // The run has trained on the damaged export, and its own tests may not show the harm.
     boolean waits = !canCompare && best.isPresent() && damage().isPresent();
-    if (objection.isEmpty() && waits) {
-      objection =
-          Optional.of(
-              "may have learnt from damaged data. It is tested once you have corrected or accepted your export");
+    double errors = common.isScored() ? Skill.CONFIRMATION : Skill.PROOF;
+    Optional<Predictions> telling = waits ? Optional.empty() : telling(offered);
+    Optional<Predictions> guesses =
+        telling.filter(answers -> Skill.of(answers, errors) == Skill.GUESSING);
+    if (guesses.isPresent() && common.suspicion().isEmpty()) {
+      common.suspect(ModelCard.guessingWarning(common.model().run()));
     }
-    if (objection.isEmpty() && canCompare) {
-      objection = judgeBias(common, offered, best, judge);
+    // The owner has just been told of the run's own result.
+    common.suspicion().filter(why -> !why.code().equals(USELESS_RUN)).ifPresent(say);
+    if (telling.isEmpty() && !waits && !common.isScored()) {
+      say.warning(
+          "untested-model",
+          "The model of %s is untested: its run has no score, and your samples cannot tell whether it beats guessing. Test it before you use it.",
+          common.model().run());
     }
+    return new Candidate(common, offered, best, old, judge, canCompare, waits, guesses);
+  }
+
+  /**
+   * The predictions for the test data, or for the training data if only these can tell whether a
+   * model guesses. Labels that look swapped count, too, because the model may have swapped them.
+   */
+  private Optional<Predictions> telling(Contender offered) {
+    try {
+      return Stream.of(own, train)
+          .map(offered::on)
+          .filter(answers -> Skill.of(answers, Skill.PROOF) != Skill.UNKNOWN)
+          .findFirst();
+    } catch (IllegalArgumentException _) {
+      return Optional.empty(); // the owner has been told that the data do not fit
+    }
+  }
+
+  /** Applies the checks in their order. The first objection counts. */
+  private Decision decide(Candidate it) {
+    ModelCard card = it.card;
+    List<Supplier<Optional<String>>> checks =
+        List.of(
+            () -> card.suspicion().flatMap(ModelChoice::accident),
+            () -> unless(!card.hasFailedValidation(), "has failed the partners' validation"),
+            () -> card.suspicion().map(_ -> guessing(it)),
+            () -> it.old.flatMap(old -> objection(old, card, it.canCompare)),
+            () ->
+                unless(
+                    !store.isSettled(series, card.model().run()),
+                    "is from a run that ended before you chose a model by hand"),
+            () ->
+                it.old
+                    .filter(old -> !(it.canCompare && isUnseen) && isWorseBranch(card, old))
+                    .map(_ -> "is clearly worse on the operator's test data"),
+            () ->
+                unless(
+                    !it.waits,
+                    "may have learnt from damaged data. It is tested once you have corrected or accepted your export"),
+            () ->
+                it.canCompare ? judgeBias(card, it.offered, it.best, it.judge) : Optional.empty());
+    Optional<String> objection = checks.stream().flatMap(check -> check.get().stream()).findFirst();
+    if (objection.isPresent()) {
+      return new Decision(it.waits ? Outcome.WAIT : Outcome.HOLD_BACK, objection);
+    }
+    Optional<String> loss =
+        it.best
+            .filter(_ -> it.canCompare)
+            .flatMap(rival -> loss(card, it.offered.on(own), rival, it.judge.on(own)));
     // A lower limit on model size or compute justifies a worse score. It must not override the
     // checks above, or the operator could bypass them by lowering the limit.
-    SizeLimit sizeLimit = common.sizeLimit();
-    boolean isOutgrown =
-        objection.isEmpty()
-            && best.isPresent()
-            && ModelStore.exceeds(store.common(best.get()), sizeLimit);
-    if (objection.isEmpty() && canCompare) {
-      objection = best.flatMap(rival -> loss(common, offered.on(own), rival, judge.on(own)));
+    if (it.best.isPresent() && ModelStore.exceeds(store.common(it.best.get()), card.sizeLimit())) {
+      return new Decision(Outcome.REPLACE_OUTGROWN, loss);
     }
+    return new Decision(loss.isEmpty() ? Outcome.USE : Outcome.HOLD_BACK, loss);
+  }
+
+  private static Optional<String> accident(Diagnostic suspicion) {
+    return switch (suspicion.code()) {
+      case ModelCard.GUESSING, USELESS_RUN -> Optional.empty();
+      case ModelGate.INTERRUPTED -> Optional.of("is from an interrupted training");
+      default -> Optional.of("may be ruined");
+    };
+  }
+
+  private static String guessing(Candidate it) {
+    if (it.guesses.isEmpty()) {
+      return "is no better than guessing in its run's tests";
+    }
+    Predictions answers = it.guesses.get();
+    return "is no better than guessing on your data: "
+        + (answers.inputs().target().isPresent()
+            ? "R² " + Figures.decimals(answers.r2().orElse(Double.NaN), 2)
+            : answers.score());
+  }
+
+  /** Stores a model, acts on the decision, tells the owner, and returns the model's name. */
+  private String carryOut(Decision decision, Candidate it, Optional<String> storedAs)
+      throws IOException {
+    ModelCard common = it.card;
     String name = storedAs.isPresent() ? storedAs.get() : store.add(series, common);
     if (storedAs.isPresent()) {
       common.writeBeside(store.file(name));
     }
-    if (isOutgrown) {
-      // The old model no longer fits the device, so it is replaced however well it scores.
-      Optional<String> price = objection.map(why -> ", although it " + why);
-      say.accept(
-          Diagnostic.warningOrInfo(
-              price.isPresent(),
-              "lower-size-limit",
-              "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
-                  .formatted(best.orElseThrow(), sizeLimit.options(), name, price.orElse(""))));
+    switch (decision.outcome) {
+      case USE -> say.info(promote(name, false));
+      case REPLACE_OUTGROWN -> {
+        Optional<String> price = decision.objection.map(why -> ", although it " + why);
+        say.accept(
+            Diagnostic.warningOrInfo(
+                price.isPresent(),
+                "lower-size-limit",
+                "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
+                    .formatted(
+                        it.best.orElseThrow(), common.sizeLimit().options(), name, price.orElse(""))));
+        say.info(promote(name, true));
+      }
+      case HOLD_BACK, WAIT ->
+          say.info(
+              "%s, because %s %s. To switch anyway, run 'coppice model use %2$s'.",
+              it.best.map(kept -> "Model " + kept + " stays").orElse("No model is in use yet"),
+              name,
+              decision.objection.orElseThrow());
     }
-    say.info(
-        objection.isEmpty() || isOutgrown
-            ? promote(name, isOutgrown)
-            : "%s, because %s %s. To switch anyway, run 'coppice model use %2$s'."
-                .formatted(
-                    best.map(kept -> "Model " + kept + " stays").orElse("No model is in use yet"),
-                    name,
-                    objection.get()));
-    if (waits) {
+    if (decision.outcome == Outcome.WAIT) {
       store.setWaiting(series, name);
-    } else if (objection.isEmpty() || isOutgrown || storedAs.isPresent()) {
+    } else if (decision.outcome != Outcome.HOLD_BACK || storedAs.isPresent()) {
       store.stopWaiting(series);
     }
     store.updateSharedCopy().ifPresent(say::info);
@@ -242,9 +351,6 @@ record ModelChoice(
     }
     if (Collections.indexOfSubList(after.classes(), before.classes()) != 0) {
       return Optional.of("lacks or reorders some of the current model's classes");
-    }
-    if (offered.json().path("failedValidation").asBoolean()) {
-      return Optional.of("has failed the partners' validation");
     }
     // Verifying the model's origin also catches these changes, but an owner who trusts the operator
     // may have waived that check.

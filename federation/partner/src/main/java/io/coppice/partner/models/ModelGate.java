@@ -1,5 +1,10 @@
 package io.coppice.partner.models;
 
+import java.util.function.Function;
+import io.coppice.protocol.RefusedException;
+import io.coppice.common.model.Weights;
+import io.coppice.run.view.Assessment;
+import io.coppice.run.Skill;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
@@ -26,7 +31,8 @@ import java.util.stream.Stream;
  * Everything that hands out a model in a partner's name asks this class. Thread-safe.
  *
  * <p>A model is held back if its origin cannot be verified, if a withdrawal has interrupted its
- * training, or if another partner may have ruined it. The owner can accept it nevertheless.
+ * training, if another partner may have ruined it, or if it is no better than guessing. The owner
+ * can accept it nevertheless. Only guessing leaves the runs that continue from it unaffected.
  */
 public record ModelGate(PartnerHome home, EventLog log) {
 
@@ -85,7 +91,9 @@ public record ModelGate(PartnerHome home, EventLog log) {
 
   /** Judges the model after a round. It replays the run only if the partner has missed a round. */
   public Verdict check(RunView view, int round) throws InterruptedException {
-    return check(view, round, new SuspectModels(home).unseen(log, view.run(), round));
+    Verdict verdict = check(view, round, new SuspectModels(home).unseen(log, view.run(), round));
+    return new Verdict(
+        verdict.originGap, verdict.doubt.or(() -> new ModelStore(home).doubt(view.run(), round)));
   }
 
   /** Judges a model that the caller has replayed. */
@@ -121,15 +129,46 @@ public record ModelGate(PartnerHome home, EventLog log) {
   }
 
   /**
+   * Holds back the last model of a script's run if its scores show that it is useless. With
+   * differential privacy, only the run's public scores count, because the others can see whether a
+   * script ends. The owner is then only warned of its own.
+   */
+  public Optional<Diagnostic> uselessness(RunView view, int round, Skill own, Notifier say) {
+    TrainingPlan run = view.run();
+    Assessment assessment = Assessment.of(view);
+    boolean hasFailed =
+        assessment.level().compareTo(Assessment.Level.DOUBTFUL) >= 0
+            || view.newestVerdict()
+                .filter(test -> test.round() == round && test.isGuessing(1))
+                .isPresent();
+    Optional<Diagnostic> doubt =
+        assessment.diagnostic().filter(_ -> hasFailed).map(why -> why.about("Run " + run.id()));
+    if (doubt.isEmpty() && own == Skill.GUESSING) {
+      if (run.hasDifferentialPrivacy()) {
+        say.accept(
+            ModelCard.guessingWarning(run.id())
+                .withRemedy(
+                    "Test it before you save it over an older one. You still get it, because an error could show others something about your data."));
+      } else {
+        doubt = Optional.of(ModelCard.guessingWarning(run.id()));
+      }
+    }
+    return doubt.filter(_ -> !new SuspectModels(home).isAccepted(run.digest(), round));
+  }
+
+  /**
    * Holds back the model of a run that a withdrawal has interrupted, because the key may have been
    * stolen. A run that continues from it is held back until it ends by itself, because the operator
    * finishes it early to discard the thief's updates. The answer depends on no data.
    */
   public Optional<Diagnostic> interruption(RunView view, int round) {
+    // The reads come first, so that the operator cannot tell from them what the owner has accepted.
+    return interruption(view)
+        .filter(_ -> !new SuspectModels(home).isAccepted(view.run().digest(), round));
+  }
+
+  private Optional<Diagnostic> interruption(RunView view) {
     TrainingPlan run = view.run();
-    if (new SuspectModels(home).isAccepted(run.digest(), round)) {
-      return Optional.empty();
-    }
     if (view.isInterrupted()) {
       return Optional.of(
           Diagnostic.warning(
@@ -166,19 +205,25 @@ public record ModelGate(PartnerHome home, EventLog log) {
    * is far worse, later checks hold it back. With pruning, which may cost that much, and with
    * differential privacy, which must cover every use of the samples, the owner is only warned.
    *
+   * @return whether the trained one beats guessing; empty if it has no score
    * @throws Violation if the initial model cannot be verified
    */
-  public void score(TrainingPlan run, RunModel trained, Scorer scorer, Notifier say)
+  public Optional<Skill> score(TrainingPlan run, RunModel trained, Scorer scorer, Notifier say)
       throws InterruptedException {
     if (trained.round() < 0 || !run.isEvaluated(-1)) {
-      return; // weights from a seed have nothing to lose
+      return Optional.empty(); // weights from a seed have nothing to lose
     }
     // This read comes first, so that the operator cannot tell from it how the scoring went.
     RunModel initial = new Provenance(home, log).replay(run, -1, Optional.empty()).model();
     Optional<OwnScore> first;
+    Optional<OwnScore> constant;
     Optional<OwnScore> last;
     try {
       first = scorer.score(initial);
+      constant =
+          first
+              .filter(score -> score.skill() == Skill.UNKNOWN)
+              .flatMap(_ -> scoreOfZeros(run, initial, scorer));
       last = first.flatMap(_ -> scorer.score(trained));
     } catch (CancellationException e) {
       throw e;
@@ -188,25 +233,54 @@ public record ModelGate(PartnerHome home, EventLog log) {
           "The model of run %s could not be scored on your samples, so test it before you use it: %s",
           run.id(),
           UserError.sentence(e));
-      return;
+      return Optional.empty();
     }
-    if (last.isEmpty() || !last.get().isFarBelow(first.get())) {
-      return;
+    if (last.isEmpty()) {
+      return Optional.empty();
     }
-    boolean isPruned = trained.maskVersion() != initial.maskVersion();
+    // Scores that no weights can change are placeholders.
+    Optional<OwnScore> baseline = constant.filter(_ -> !first.equals(last) || !first.equals(constant));
+    Function<OwnScore, Skill> skill =
+        score -> score.skill().or(() -> baseline.map(score::against).orElse(Skill.UNKNOWN));
+    Skill ofTrained = skill.apply(last.get());
+    // A run that has only ever guessed has ruined nothing, so later runs may continue from it.
+    boolean hasAlwaysGuessed =
+        ofTrained == Skill.GUESSING && skill.apply(first.get()) == Skill.GUESSING;
+    if (last.get().isFarBelow(first.get()) && !hasAlwaysGuessed) {
+      boolean isPruned = trained.maskVersion() != initial.maskVersion();
+      reportFall(run, trained.round(), first.get(), last.get(), isPruned, say);
+    }
+    return Optional.of(ofTrained);
+  }
+
+  /** A network whose weights are all 0 ignores its input, unless some others are frozen. */
+  private static Optional<OwnScore> scoreOfZeros(TrainingPlan run, RunModel model, Scorer scorer) {
+    if (!run.definition().getModel().getFrozen().isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      return scorer.score(
+          new RunModel(model.round(), model.published(), Weights.zeros(model.mask())));
+    } catch (RefusedException _) {
+      return Optional.empty(); // the script's test may reject constant answers
+    }
+  }
+
+  private void reportFall(
+      TrainingPlan run, int round, OwnScore first, OwnScore last, boolean isPruned, Notifier say) {
     Diagnostic warning =
         Diagnostic.warning(
             SuspectModels.WORSE,
             "On your samples, run %s began with %s, and ended with %s. Another partner may scale its data differently, or use a far higher learning rate. The cause may also be harmless: %s%sthe others may have very different data.",
             run.id(),
-            first.get().text(),
-            last.get().text(),
+            first.text(),
+            last.text(),
             isPruned ? "pruning may cost that much, or " : "",
             run.hasDifferentialPrivacy() ? "the noise may be too strong, or " : "");
     if (isPruned || run.hasDifferentialPrivacy()) {
       say.accept(warning.withRemedy("Test the model before you use it."));
     } else {
-      new SuspectModels(home).noteScore(run, trained.round(), warning);
+      new SuspectModels(home).noteScore(run, round, warning);
     }
   }
 }

@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.TrainingPlan;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
 import io.coppice.common.WholeFile;
@@ -233,6 +235,23 @@ public record ModelStore(PartnerHome home) {
     return ModelGate.check(home, ModelCard.read(common(name)));
   }
 
+  /** Why the stored model of a round is suspect; empty also if there is no such model. */
+  Optional<Diagnostic> doubt(TrainingPlan run, int round) {
+    return Optional.of(file(newestOf(run.id())))
+        .flatMap(ModelStore::readable)
+        .filter(card -> card.model().round() == round)
+        .filter(card -> card.definition().equals(Optional.of(run.digest())))
+        .flatMap(card -> ModelGate.check(home, card).doubt());
+  }
+
+  private static Optional<ModelCard> readable(Path file) {
+    try {
+      return Optional.of(file).filter(Files::exists).map(ModelCard::read);
+    } catch (DataFormatException _) {
+      return Optional.empty();
+    }
+  }
+
   /** The name of a run's newest common model. Late test scores can give a run a second one. */
   public String newestOf(String run) {
     String name = run;
@@ -258,9 +277,17 @@ public record ModelStore(PartnerHome home) {
         .ifPresent(this::setBase);
   }
 
-  /** Whether a series has a stored model that was found suspect. */
-  boolean hasSuspect(String series) {
-    return modelsOf(series).anyMatch(name -> ModelCard.read(file(name)).suspicion().isPresent());
+  /** Whether a model of another run of a series was offered, whatever became of it. */
+  boolean hasOther(String series, String run) {
+    Stream<String> offered =
+        modelsOf(series).filter(name -> readable(file(name)).flatMap(ModelCard::originGap).isEmpty());
+    return Stream.concat(baseOf(series).stream(), offered)
+        .anyMatch(name -> !commonName(name).equals(newestOf(run)));
+  }
+
+  /** Whether a stored model of a series exceeds the size or compute limit, in use or not. */
+  boolean hasBeyond(String series, SizeLimit sizeLimit) {
+    return modelsOf(series).anyMatch(name -> exceeds(file(name), sizeLimit));
   }
 
   private Stream<String> modelsOf(String series) {

@@ -1,5 +1,6 @@
 package io.coppice.partner.models;
 
+import io.coppice.run.Skill;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.LocalDataSource;
@@ -245,7 +246,7 @@ final class PersonalModels {
         return;
       }
       check.passed(card, train, test);
-      Optional<TrainedModel> personal = adapt(card, common);
+      Optional<TrainedModel> personal = adapt(card, common).filter(own -> !guesses(own) || guesses(common));
       pause.run();
       if (personal.isPresent()) {
         install(card.adapted(personal.get()), card);
@@ -253,6 +254,11 @@ final class PersonalModels {
         keepCommon();
       }
       remember();
+    }
+
+    private boolean guesses(TrainedModel model) {
+      Predictions answers = ExportCheck.predict(model, test.orElse(train));
+      return Skill.of(answers, Skill.CONFIRMATION) == Skill.GUESSING;
     }
 
     private Optional<TrainedModel> adapt(ModelCard card, TrainedModel common) throws IOException {

@@ -69,7 +69,7 @@ public final class ScriptPartner {
     } catch (SuspectModelException e) {
       String opened = "coppice.open(\"%s\", \"%s\")".formatted(home.directory(), e.runId());
       pipe.holdBack(
-          "%s To test them, call %s.load(model). If they are good, call %2$s.accept(), or runs that continue from them stay suspect."
+          "%s To test them, call %s.load(model). If they are good, call %2$s.accept()."
               .formatted(e.getMessage(), opened));
     }
   }

@@ -1,8 +1,9 @@
 package io.coppice.partner.trainer;
 
 /**
- * A run has ended, but its weights are held back. Another partner's updates may have ruined them,
- * or a withdrawal has interrupted their training. The partner can still take part in further runs.
+ * A run has ended, but its weights are held back. They are no better than guessing, another
+ * partner's updates may have ruined them, or a withdrawal has interrupted their training. The
+ * partner can still take part in further runs.
  */
 public final class SuspectModelException extends RuntimeException {
   private static final long serialVersionUID = 1;

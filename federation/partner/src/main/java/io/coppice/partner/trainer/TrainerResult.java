@@ -140,7 +140,7 @@ public final class TrainerResult {
    * Returns the final weights. Call it after {@link #look} has returned true.
    *
    * @throws UserError if the run gave this partner no verified weights
-   * @throws SuspectModelException if they may be ruined
+   * @throws SuspectModelException if they may be ruined, or are no better than guessing
    */
   public float[] weights() {
     Outcome last = outcome.orElseThrow(() -> UserError.failed("%s", failure.orElseThrow()));
@@ -294,9 +294,12 @@ public final class TrainerResult {
         continue;
       }
       try {
-        take(view);
+        // The last test decides whether the script gets the weights, and may come after the end.
+        boolean isTested = view.newestVerdict().or(view::firstVerdict).isPresent();
+        RunView tested = isTested ? gate.settled(view, this::sayOnce) : view;
+        take(tested);
         if (outcome.filter(last -> last.weights.doubt().isEmpty()).isPresent()) {
-          assess(view);
+          assess(tested);
         }
         return;
       } catch (Violation e) {
@@ -326,7 +329,8 @@ public final class TrainerResult {
       sayOnce(assessment.diagnostic().orElseThrow().about(run + ", whose last model you get"));
     } else if (assessment.level() == Assessment.Level.UNTESTED) {
       sayOnce(
-          "Nobody has published a test of this model, so test it on your own data before you use it.");
+          (outcome.orElseThrow().weights.isScored() ? "" : "The model is untested. ")
+              + "Nobody has published a test of it, so test it on your own data before you use it.");
     }
     if (!assessment.isWarning()) {
       view.outages().summary().ifPresent(this::sayOnce);

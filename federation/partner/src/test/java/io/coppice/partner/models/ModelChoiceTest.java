@@ -3,6 +3,7 @@ package io.coppice.partner.models;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.function.IntUnaryOperator;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Weights;
 import io.coppice.consent.PartnerHome;
@@ -46,6 +47,7 @@ class ModelChoiceTest {
   @TempDir private Path directory;
   private final List<String> told = new ArrayList<>();
   private IntFunction<String> labels = x -> x < 100 ? "a" : "b";
+  private IntUnaryOperator feature = x -> x;
   private boolean hasTestData = true;
   private int rows = 200;
   private int testRows = Integer.MAX_VALUE;
@@ -94,7 +96,7 @@ class ModelChoiceTest {
         Files.writeString(
             directory.resolve("own.csv"),
             IntStream.range(0, rows)
-                .mapToObj(x -> x + "," + labels.apply(x))
+                .mapToObj(x -> feature.applyAsInt(x) + "," + labels.apply(x))
                 .collect(Collectors.joining("\n", "x,label\n", "\n")));
     Dataset all = Datasets.open(file, Split.TEST);
     return new ModelChoice(
@@ -190,15 +192,116 @@ class ModelChoiceTest {
   }
 
   @Test
-  void swappedLabelsDoNotJudge() throws IOException {
+  void swappedLabelsLetNoModelInThatGetsThemWrong() throws IOException {
     labels = x -> x < 100 ? "b" : "a";
-    offer(tested(model("s1", 130)));
-    assertThat(offer(tested(model("s2", 100)))).isEqualTo("s2");
-    assertThat(offer(model("s3", 190))).isEqualTo("s2");
+    choice("s").offer(defined(tested(model("s1", 130))));
+
+    assertThat(store().hasCurrent()).isFalse();
     assertThat(told.getFirst())
         .startsWith("Warning: Are your labels swapped?")
         .contains("'classes: {a: b, b: a}'");
     assertThat(told.get(1)).contains("look swapped");
+    store().use("s1");
+    assertThat(offer(tested(model("s2", 100)))).isEqualTo("s1");
+    assertThat(offer(tested(model("s3", List.of("a", "b"), 0, -1, 0, 99.5f)))).isEqualTo("s3");
+  }
+
+  @Test
+  void aFirstModelThatGuessesNeedsItsOwnerAndTaintsNothing(@TempDir Path shared)
+      throws IOException {
+    useCosts();
+    store().shareIn(Optional.of(shared), false);
+    choice("s").offer(defined(costs("s1", 1300)));
+
+    assertThat(store().hasCurrent()).isFalse();
+    assertThat(shared).isEmptyDirectory();
+    assertThat(told.getLast())
+        .contains("s1 is no better than guessing on your data: R² -15.", "model use s1");
+    assertThat(store().verdict("s1").holdsBack()).isTrue();
+    assertThat(offer(costs("s2", 100))).isEqualTo("s2");
+    assertThat(store().before("s2")).isEmpty();
+
+    store().use("s1");
+    assertThat(store().current()).isEqualTo("s1");
+    assertThat(store().verdict("s1").holdsBack()).isFalse();
+    assertThat(shared.resolve("model.onnx.card.json")).content().doesNotContain("guessing");
+    assertThat(offer(costs("s3", 100))).isEqualTo("s3");
+  }
+
+  @Test
+  void whatTheNextRunReadsDependsOnNeitherDecisionNorOverride() throws IOException {
+    useCosts();
+    choice("s").offer(defined(costs("s1", 1300)));
+    choice("t").offer(costs("t1", 100));
+
+    assertThat(store().hasOther("s", "s2")).isTrue();
+    assertThat(store().hasOther("t", "t2")).isTrue();
+    assertThat(store().hasOther("s", "s1")).isFalse();
+    assertThat(store().hasOther("t", "t1")).isFalse();
+    store().use("s1");
+    assertThat(store().hasOther("s", "s1")).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "the same answer for all, 100, 0, 1, 200, false",
+    "a good ranking but always the rare class, 180, 0.01, 5, 200, false",
+    "a good ranking but never the rare class, 180, 0.01, -5, 200, true",
+    "test data of one class give way to the training data, 100, 0, -1, 20, false",
+    "the same for a good model, 100, 1, -99.5, 20, true"
+  })
+  void aFirstClassifierMustBeatGuessing(
+      String story, int firstOfB, float weight, float bias, int tested, boolean isUsed)
+      throws IOException {
+    labels = x -> x < firstOfB ? "a" : "b";
+    testRows = tested;
+    choice("s").offer(model("s1", List.of("a", "b"), 0, weight, 0, bias));
+
+    assertThat(store().hasCurrent()).as(story).isEqualTo(isUsed);
+  }
+
+  @Test
+  void probabilitiesCountAlsoWithThreeClasses() throws IOException {
+    labels = x -> x < 170 ? "a" : x % 2 == 0 ? "b" : "c";
+
+    assertThat(offer(model("s1", List.of("a", "b", "c"), 0, 0.01f, 0.01f, 0, -5, -5)))
+        .isEqualTo("s1");
+  }
+
+  @Test
+  void withoutAnyScoreAModelIsCalledUntested() throws IOException {
+    labels = x -> x < 197 ? "a" : "b";
+
+    assertThat(offer(model("s1", 999))).isEqualTo("s1");
+    offer(tested(model("s2", 999)));
+    assertThat(told).filteredOn(line -> line.contains("is untested")).singleElement().asString().contains("s1");
+  }
+
+  @Test
+  void aLowerSizeLimitLetsNoGuessingModelIn() throws IOException {
+    ModelCard guessing = model("a2", List.of("a", "b"), 0, 0, 0, 0);
+    guessing.json().put("maxSize", Footprint.of(guessing.model()).bytes());
+    String first = offer(model("a1-whose-long-name-fills-the-file", 100));
+
+    assertThat(offer(guessing)).isEqualTo(first);
+  }
+
+  @Test
+  void theRunsOwnTestsHoldBackAFirstModel() throws IOException {
+    ModelCard failed = model("s1", 100);
+    failed.json().put("failedValidation", true);
+    ModelCard useless = model("s2", 100);
+    useless.suspect(Diagnostic.warning("run-useless", "It guesses."));
+    choice("s").offer(failed);
+    choice("s").offer(useless);
+
+    assertThat(store().hasCurrent()).isFalse();
+    assertThat(told.getLast()).contains("s2 is no better than guessing in its run's tests");
+  }
+
+  private static ModelCard defined(ModelCard card) {
+    card.json().put("definition", card.model().run().substring(1).repeat(64));
+    return card;
   }
 
   @Test
@@ -409,8 +512,7 @@ class ModelChoiceTest {
   }
 
   private static ModelCard suspect(String run) {
-    ModelCard card = model(run, 100);
-    card.json().put("definition", run.substring(1).repeat(64));
+    ModelCard card = defined(model(run, 100));
     card.suspect(Diagnostic.warning("long-mean", "It is odd."));
     return card;
   }
@@ -428,14 +530,15 @@ class ModelChoiceTest {
   /** Every tenth row costs 1,000.5, and the others nearly nothing. The mean is 100. */
   private void useCosts() {
     labels = x -> String.valueOf((x % 10 == 0 ? 1000.5 : 0) + x / 1000.0);
+    feature = x -> x % 10;
     rows = 1500;
   }
 
-  /** Predicts the same amount for everybody. */
+  /** Predicts this amount on average, and beats guessing unless that is far off. */
   private static ModelCard costs(String run, float amount) {
     Architecture network = new Architecture("logistic", 1, 1, 1, 1);
     DataSpec data = model(run, 0).model().data().predicting(new Target(100, 300, ""));
-    float[] parameters = {0, (amount - 100) / 300};
+    float[] parameters = {-0.09f, (amount - 100) / 300 + 4.5f * 0.09f};
     return ModelCard.of(
         new TrainedModel(
             run,
@@ -529,9 +632,10 @@ class ModelChoiceTest {
   void aDoubledRiskNeverReplacesASoundOne() throws IOException {
     rows = 1500;
     labels = x -> x % 14 == 0 ? "b" : "a";
-    offer(model("s1", List.of("a", "b"), 0, 0, 0, (float) Math.log(0.07 / 0.93)));
+    feature = x -> x % 14;
+    offer(model("s1", List.of("a", "b"), 0, -0.001f, 0, (float) Math.log(0.07 / 0.93)));
 
-    assertThat(offer(model("s2", List.of("a", "b"), 0, 0, 0, (float) Math.log(0.14 / 0.86))))
+    assertThat(offer(model("s2", List.of("a", "b"), 0, -0.001f, 0, (float) Math.log(0.14 / 0.86))))
         .isEqualTo("s1");
     assertThat(told).anyMatch(line -> line.contains("s2 is clearly more biased"));
   }
