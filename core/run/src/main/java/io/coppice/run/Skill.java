@@ -19,7 +19,9 @@ public enum Skill {
   /** The standard errors by which a model must beat guessing: a one-sided test at 5 %. */
   public static final double PROOF = 1.65;
 
-  /** The same if the run has scored the model, too, so that a small site need not prove it alone. */
+  /**
+   * The same if the run has scored the model, too, so that a small site need not prove it alone.
+   */
   public static final double CONFIRMATION = 1;
 
   /** With fewer samples, or fewer outside the largest class, only a gross failure counts. */

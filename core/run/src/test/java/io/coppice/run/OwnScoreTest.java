@@ -34,7 +34,9 @@ class OwnScoreTest {
       boolean isFar) {
     OwnScore first = new OwnScore(firstQuality, firstLoss, samples, Skill.UNKNOWN);
 
-    assertThat(new OwnScore(quality, loss, samples, Skill.UNKNOWN).isFarBelow(first)).as(story).isEqualTo(isFar);
+    assertThat(new OwnScore(quality, loss, samples, Skill.UNKNOWN).isFarBelow(first))
+        .as(story)
+        .isEqualTo(isFar);
   }
 
   @ParameterizedTest
@@ -53,6 +55,8 @@ class OwnScoreTest {
       String story, double guessed, double guessedLoss, double quality, double loss, Skill skill) {
     OwnScore constant = new OwnScore(guessed, guessedLoss, 0, Skill.UNKNOWN);
 
-    assertThat(new OwnScore(quality, loss, 0, Skill.UNKNOWN).against(constant)).as(story).isEqualTo(skill);
+    assertThat(new OwnScore(quality, loss, 0, Skill.UNKNOWN).against(constant))
+        .as(story)
+        .isEqualTo(skill);
   }
 }

@@ -814,8 +814,9 @@ public final class PartnerNode implements AutoCloseable {
    *     Trainer}
    * @throws UserError if there is no trainer, it cannot take part, the run gives no verified model,
    *     or the node is closed first
-   * @throws SuspectModelException if the run's tests show that the model is no better than guessing,
-   *     another partner may have ruined it, or a withdrawal has interrupted its training and no run will continue it; see {@link #acceptParameters}
+   * @throws SuspectModelException if the run's tests show that the model is no better than
+   *     guessing, another partner may have ruined it, or a withdrawal has interrupted its training
+   *     and no run will continue it; see {@link #acceptParameters}
    */
   public float[] awaitParameters(String runId) throws InterruptedException {
     return awaitParameters(Optional.of(runId), (_, _) -> {});

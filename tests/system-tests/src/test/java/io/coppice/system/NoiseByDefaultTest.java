@@ -77,6 +77,8 @@ class NoiseByDefaultTest extends CoalitionStory {
     assertThat(refused.output()).contains("people are too few", "No training was started");
     awaitEnd("tumours-1");
     awaitEnd("tumours-1-statistics-2");
+    assertThat(joins.values())
+        .allSatisfy(join -> assertThat(join.output()).doesNotContain("will not become"));
     assertThat(command("result tumours-1 --out", operator.file("first")))
         .containsPattern("AUC (0\\.9[5-9]|1)")
         .contains("Trained with differential privacy");

@@ -2,7 +2,6 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.format;
 
-import java.util.IntSummaryStatistics;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Target;
@@ -15,6 +14,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

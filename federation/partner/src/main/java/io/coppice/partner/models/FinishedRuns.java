@@ -305,8 +305,8 @@ final class FinishedRuns {
   /**
    * Whether to offer a run's initial model, if that is its best. The owner may have rejected that
    * model before, so it is offered again only if the one in use exceeds the size or compute limit.
-   * A model that was held back counts as one in use, so that the reads stay the same. The model of an
-   * interrupted run was never offered.
+   * A model that was held back counts as one in use, so that the reads stay the same. The model of
+   * an interrupted run was never offered.
    */
   private Offer offerOfInitial(TrainingPlan run, String series, SizeLimit sizeLimit) {
     if (KnownNetwork.hasPublicStart(run.definition())) {

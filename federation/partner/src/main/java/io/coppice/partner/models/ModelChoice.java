@@ -2,11 +2,9 @@ package io.coppice.partner.models;
 
 import static io.coppice.common.Preconditions.unless;
 
-import io.coppice.common.Figures;
-import java.util.function.Supplier;
-import io.coppice.run.Skill;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
@@ -18,7 +16,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
-import io.coppice.run.SizeLimit;
+import io.coppice.run.Skill;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -26,6 +24,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -250,7 +249,10 @@ record ModelChoice(
                 "lower-size-limit",
                 "%1$s does not fit %2$s, so %3$s replaces it%4$s. To go back, run 'coppice model use %1$s'."
                     .formatted(
-                        it.best.orElseThrow(), common.sizeLimit().options(), name, price.orElse(""))));
+                        it.best.orElseThrow(),
+                        common.sizeLimit().options(),
+                        name,
+                        price.orElse(""))));
         say.info(promote(name, true));
       }
       case HOLD_BACK, WAIT ->

@@ -1,29 +1,29 @@
 package io.coppice.partner.models;
 
-import java.util.function.Function;
-import io.coppice.protocol.RefusedException;
-import io.coppice.common.model.Weights;
-import io.coppice.run.view.Assessment;
-import io.coppice.run.Skill;
 import io.coppice.audit.Lineage;
 import io.coppice.audit.Violation;
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.protocol.RefusedException;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.OwnScore;
 import io.coppice.run.RunModel;
+import io.coppice.run.Skill;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.RoundNorms;
 import io.coppice.run.plans.TrainingPlans;
+import io.coppice.run.view.Assessment;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.StopCause;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -239,7 +239,8 @@ public record ModelGate(PartnerHome home, EventLog log) {
       return Optional.empty();
     }
     // Scores that no weights can change are placeholders.
-    Optional<OwnScore> baseline = constant.filter(_ -> !first.equals(last) || !first.equals(constant));
+    Optional<OwnScore> baseline =
+        constant.filter(_ -> !first.equals(last) || !first.equals(constant));
     Function<OwnScore, Skill> skill =
         score -> score.skill().or(() -> baseline.map(score::against).orElse(Skill.UNKNOWN));
     Skill ofTrained = skill.apply(last.get());

@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.TrainingPlan;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
 import io.coppice.common.Figures;
@@ -13,6 +12,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.run.Footprint;
 import io.coppice.run.SizeLimit;
+import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.LogKeys;
 import java.io.File;
 import java.io.IOException;
@@ -280,7 +280,8 @@ public record ModelStore(PartnerHome home) {
   /** Whether a model of another run of a series was offered, whatever became of it. */
   boolean hasOther(String series, String run) {
     Stream<String> offered =
-        modelsOf(series).filter(name -> readable(file(name)).flatMap(ModelCard::originGap).isEmpty());
+        modelsOf(series)
+            .filter(name -> readable(file(name)).flatMap(ModelCard::originGap).isEmpty());
     return Stream.concat(baseOf(series).stream(), offered)
         .anyMatch(name -> !commonName(name).equals(newestOf(run)));
   }

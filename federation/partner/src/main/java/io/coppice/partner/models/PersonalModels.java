@@ -1,6 +1,5 @@
 package io.coppice.partner.models;
 
-import io.coppice.run.Skill;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.LocalDataSource;
@@ -13,6 +12,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.Skill;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -246,7 +246,8 @@ final class PersonalModels {
         return;
       }
       check.passed(card, train, test);
-      Optional<TrainedModel> personal = adapt(card, common).filter(own -> !guesses(own) || guesses(common));
+      Optional<TrainedModel> personal =
+          adapt(card, common).filter(own -> !guesses(own) || guesses(common));
       pause.run();
       if (personal.isPresent()) {
         install(card.adapted(personal.get()), card);

@@ -3,7 +3,6 @@ package io.coppice.partner.models;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.function.IntUnaryOperator;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Weights;
 import io.coppice.consent.PartnerHome;
@@ -32,6 +31,7 @@ import java.util.OptionalDouble;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -274,7 +274,11 @@ class ModelChoiceTest {
 
     assertThat(offer(model("s1", 999))).isEqualTo("s1");
     offer(tested(model("s2", 999)));
-    assertThat(told).filteredOn(line -> line.contains("is untested")).singleElement().asString().contains("s1");
+    assertThat(told)
+        .filteredOn(line -> line.contains("is untested"))
+        .singleElement()
+        .asString()
+        .contains("s1");
   }
 
   @Test
