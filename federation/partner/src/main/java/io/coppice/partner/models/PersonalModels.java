@@ -12,6 +12,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.run.Skill;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -245,7 +246,8 @@ final class PersonalModels {
         return;
       }
       check.passed(card, train, test);
-      Optional<TrainedModel> personal = adapt(card, common);
+      Optional<TrainedModel> personal =
+          adapt(card, common).filter(own -> !guesses(own) || guesses(common));
       pause.run();
       if (personal.isPresent()) {
         install(card.adapted(personal.get()), card);
@@ -253,6 +255,11 @@ final class PersonalModels {
         keepCommon();
       }
       remember();
+    }
+
+    private boolean guesses(TrainedModel model) {
+      Predictions answers = ExportCheck.predict(model, test.orElse(train));
+      return Skill.of(answers, Skill.CONFIRMATION) == Skill.GUESSING;
     }
 
     private Optional<TrainedModel> adapt(ModelCard card, TrainedModel common) throws IOException {
