@@ -6,6 +6,7 @@ import io.coppice.audit.bundle.BundleEvidence;
 import io.coppice.audit.bundle.BundleManifest;
 import io.coppice.audit.bundle.BundleWriter;
 import io.coppice.common.CoppiceVersion;
+import io.coppice.common.PrivateDirectory;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.planner.Continuation;
@@ -95,6 +96,8 @@ public final class RunArchiver {
     }
     List<String> exported = new ArrayList<>();
     for (RunView one : all) {
+      // An earlier version or the operator may have left an open bundle here.
+      PrivateDirectory.close(archive.resolve(one.run().id()));
       boolean isPart = one.run().precedes(runId) && one.finished().isPresent();
       if ((isPart || one.run().equals(run)) && !Files.exists(receipt(one))) {
         export(one);
@@ -184,7 +187,7 @@ public final class RunArchiver {
     }
     WholeFile.flushAll(bundle); // the operator may have copied it here
     log.tell(id, new RunArchived(view.seal()));
-    Files.createDirectories(receipt(view).getParent());
+    PrivateDirectory.create(receipt(view).getParent());
     WholeFile.flush(Files.createFile(receipt(view)));
   }
 

@@ -15,6 +15,7 @@ import io.coppice.testing.ShownOutput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -121,7 +122,13 @@ class AbsentPartnersTest extends CoalitionStory {
     Machine east = List.copyOf(joins.keySet()).getFirst();
     joins.get(east).kill();
     Files.write(keys, memory);
+    Path earlier = Files.createDirectories(operator.file("archive/next"));
+    Files.setPosixFilePermissions(earlier, PosixFilePermissions.fromString("rwxr-xr-x"));
     command("run archive field --out", operator.file("archive"));
+    for (Path bundle : List.of(earlier, operator.file("archive/field"))) {
+      assertThat(Files.getPosixFilePermissions(bundle))
+          .isEqualTo(PosixFilePermissions.fromString("rwx------"));
+    }
     reboot(east);
     Await.until("it deletes its keys", () -> !Files.exists(keys), joins.get(east)::output);
   }

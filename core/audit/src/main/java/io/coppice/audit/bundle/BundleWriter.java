@@ -1,5 +1,6 @@
 package io.coppice.audit.bundle;
 
+import io.coppice.common.PrivateDirectory;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShortLedger;
 import io.coppice.protocol.log.EvidenceSource;
@@ -48,7 +49,8 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
    * Writes the bundle of a run. The manifest comes last, because it turns the directory into a
    * bundle. After a failure nothing is left.
    *
-   * @param directory is new or empty, or holds the rest of a killed export
+   * @param directory is new or empty, or holds the rest of a killed export. It is created again, so
+   *     that only this account can read it
    * @param progress receives the fraction of copied partitions, in [0, 1]
    * @return the bundle's manifest
    * @throws IOException if it cannot be written
@@ -60,7 +62,7 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     if (Files.exists(directory)) {
       removeLeftover(directory);
     }
-    Files.createDirectories(directory);
+    PrivateDirectory.create(directory);
     try {
       BundleManifest manifest = new Export(run, directory, progress).export();
       manifest.write(directory);

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -63,6 +64,18 @@ class BundleWriterTest {
     bundle = directory.resolve("finished");
     assertThat(write(run.run()).ledger())
         .contains(new LedgerHead(0, HexFormat.of().formatHex(seal.getDigest().array()), true));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false", "true"})
+  void onlyItsOwnerCanReadABundle(boolean exists) throws IOException {
+    if (exists) {
+      Files.setPosixFilePermissions(
+          Files.createDirectory(bundle), PosixFilePermissions.fromString("rwxrwxrwx"));
+    }
+    write(run.run());
+    assertThat(Files.getPosixFilePermissions(bundle))
+        .isEqualTo(PosixFilePermissions.fromString("rwx------"));
   }
 
   @Test
