@@ -2,7 +2,7 @@
 
     python tail.py TOPIC [DIRECTORY]
 
-DIRECTORY is that of 'coppice host'. Without it, the script reads the log of 'docker compose up'.
+DIRECTORY is that of 'coppice host', or of a running demo. Without it, the script reads the log of 'docker compose up'.
 """
 
 import pathlib

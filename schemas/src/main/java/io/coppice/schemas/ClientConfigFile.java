@@ -2,8 +2,11 @@ package io.coppice.schemas;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.Reader;
+import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -22,6 +25,9 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
 
   /** The key that sets the prefix of all topic names. It is kept among the keys for Kafka. */
   public static final String TOPIC_PREFIX = "coppice.topic-prefix";
+
+  /** The file in a host's or a demo's directory that gives all rights on its log. */
+  public static final String OF_OWNER = "cluster.properties";
 
   static final String AUTO_REGISTER = "auto.register.schemas";
 
@@ -107,6 +113,19 @@ public record ClientConfigFile(Map<String, String> kafka, Map<String, String> re
           key);
     }
     return config;
+  }
+
+  /** Writes how to reach a cluster. Only its owner can read the file, which may hold passwords. */
+  public static void write(Path file, ClusterConfig cluster) throws IOException {
+    Properties all = new Properties();
+    all.putAll(cluster.clientProperties());
+    all.putAll(cluster.registryProperties());
+    all.put("bootstrap.servers", cluster.bootstrapServers());
+    all.put("schema.registry.url", cluster.registryUrl());
+    all.put(TOPIC_PREFIX, cluster.topicPrefix());
+    StringWriter text = new StringWriter();
+    all.store(text, "Lets Coppice's commands read and write the log, as --command-config.");
+    WholeFile.writeSecret(file, text.toString().getBytes(StandardCharsets.UTF_8));
   }
 
   private static void checkValues(

@@ -150,6 +150,25 @@ class BadInputTest {
   }
 
   @Test
+  void aDemoLeavesAHostsDirectoryAlone(@TempDir Path host) throws IOException {
+    Files.writeString(host.resolve("address"), "https://localhost:8443");
+    CommandRun run = demo("--dir", host.toString());
+    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(run.err()).contains("is the directory of a host");
+    assertThat(host.toFile().list()).containsExactly("address");
+  }
+
+  @Test
+  void aDemoRefusesADirectoryOfAllAccounts(@TempDir Path shared) throws IOException {
+    Files.setAttribute(shared, "unix:mode", Integer.parseInt("1777", 8));
+    CommandRun run = demo("--dir", shared.toString());
+    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
+    assertThat(run.err()).contains("cannot be closed to other accounts");
+    assertThat(shared).isEmptyDirectory();
+    assertThat(Files.getPosixFilePermissions(shared)).hasSize(9);
+  }
+
+  @Test
   void findsATakenPortBeforeWriting() throws IOException {
     try (ServerSocket holder = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
       CommandRun run = demo("--port", String.valueOf(holder.getLocalPort()));

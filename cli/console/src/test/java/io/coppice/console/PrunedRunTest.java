@@ -73,8 +73,10 @@ class PrunedRunTest {
     assertThat(Files.size(onnx))
         .isEqualTo(savings.at("/rows/3/pruned").asLong())
         .isLessThan(savings.at("/rows/3/unpruned").asLong() * 3 / 4); // the graph stays
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
-        PageServer page = PageServer.local(EventLog.of(cluster.config()), PageAccess.local())) {
+    try (EmbeddedCluster cluster =
+            EmbeddedCluster.startProtected(directory, EmbeddedCluster.SMALL);
+        PageServer page =
+            PageServer.local(EventLog.of(cluster.config()), PageAccess.open(List.of()))) {
       EventLog log = EventLog.of(cluster.config());
       TrainingPlan run = TrainingPlans.all(log).getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /**
@@ -20,7 +21,7 @@ public class BrokerOptions {
   private static final String LOCAL = "127.0.0.1:9092";
 
   /** The file in which 'coppice host' says where its cluster is. */
-  private static final Path HOSTED = Path.of("coalition", "cluster.properties");
+  private static final Path HOSTED = Path.of("coalition", ClientConfigFile.OF_OWNER);
 
   @Option(names = "--bootstrap", paramLabel = "HOST:PORT")
   private String bootstrap;
@@ -76,7 +77,7 @@ public class BrokerOptions {
   }
 
   /**
-   * Whether the directory of {@code coppice host} names the cluster. That stays so while a restore
+   * Whether the directory of a host or a demo names the cluster. That stays so while a restore
    * replaces the directory, because a service must not turn to the default cluster meanwhile.
    */
   public final boolean isHosted() {
@@ -84,7 +85,11 @@ public class BrokerOptions {
       hostFile =
           clientConfigFile()
               .filter(file -> file.endsWith(HOSTED.getFileName()))
-              .filter(file -> Files.exists(file.resolveSibling("address")));
+              .filter(
+                  file ->
+                      Stream.of("address", "owner.pem")
+                          .map(file::resolveSibling)
+                          .anyMatch(Files::exists));
     }
     return hostFile.isPresent();
   }

@@ -31,6 +31,12 @@ class BrokerOptionsTest {
   }
 
   @Test
+  void aDemoIsHosted() throws IOException {
+    Files.move(address, address.resolveSibling("owner.pem"));
+    assertThat(options("--command-config=" + file).isHosted()).isTrue();
+  }
+
+  @Test
   void waitsForTheHostsFileDuringARestore() throws IOException {
     BrokerOptions options = options("--command-config=" + file);
     assertThat(options.isHosted()).isTrue();

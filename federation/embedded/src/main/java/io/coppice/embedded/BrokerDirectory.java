@@ -4,6 +4,7 @@ import static io.coppice.common.Preconditions.unless;
 
 import io.coppice.common.Failures;
 import io.coppice.common.LockFile;
+import io.coppice.common.PrivateDirectory;
 import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -11,7 +12,6 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
@@ -83,7 +83,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
     Path mark = path.resolve(PROTECTED_FILE);
     if (!isProtected && Files.exists(mark)) {
       throw new EmbeddedClusterException(
-          "%s holds the log of a host, which this command would open to other accounts: start 'coppice host' for it, or choose another directory.",
+          "%s holds a protected log, which this command would open to other accounts: start 'coppice host' for a host's log or 'coppice serve' for a demo's, or choose another directory.",
           path);
     }
     try {
@@ -97,9 +97,7 @@ record BrokerDirectory(Path path, LockFile lockFile) implements AutoCloseable {
 
   /** The log can reveal rows. A mounted volume may have another owner, so a failure only warns. */
   private void closeToOthers() {
-    try {
-      Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwx------"));
-    } catch (IOException | UnsupportedOperationException e) {
+    if (!PrivateDirectory.close(path)) {
       LoggerFactory.getLogger(BrokerDirectory.class)
           .warn("{} cannot be closed to other users, so they may be able to read the log.", path);
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.Tokens;
 import io.coppice.common.WholeFile;
+import io.coppice.common.tls.ServerKey;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -30,33 +31,48 @@ record ClusterSecrets(Path key, String registry) {
   private static final String FILE = "registry-password.txt";
 
   /**
-   * Reads the registry's password in a cluster's directory. The first call creates it.
+   * Reads the secrets in a cluster's directory. The first call creates them.
    *
-   * @throws EmbeddedClusterException if its file is damaged, or cannot be read or written
+   * @throws EmbeddedClusterException if a file is damaged, or cannot be read or written
    */
-  static ClusterSecrets in(Path directory, Path key) {
+  static ClusterSecrets in(Path directory) {
     Path file = directory.resolve(FILE);
     try {
       if (Files.notExists(file)) {
-        create(file);
+        create(file, Tokens.random() + "\n");
       }
       String password = Files.readString(file).strip();
       if (!password.matches("[0-9a-f]{32}")) {
         throw new EmbeddedClusterException(
             "%s is damaged: delete it, and the next start makes a new password.", file);
       }
-      return new ClusterSecrets(key, password);
+      return new ClusterSecrets(key(directory, "owner"), password);
     } catch (IOException e) {
       throw new EmbeddedClusterException(
           e, "%s cannot be read or written: %s.", file, e.getMessage());
     }
   }
 
-  private static void create(Path file) throws IOException {
+  /** The PEM file of a subject's key and certificate. The first call creates it. */
+  static Path key(Path directory, String subject) {
+    Path file = directory.resolve(subject + ".pem");
+    if (Files.notExists(file)) {
+      Path store = directory.resolve(subject + ".p12");
+      try {
+        create(file, ServerKey.in(store, subject).pem());
+        WholeFile.delete(store);
+      } catch (IOException e) {
+        throw new EmbeddedClusterException(e, "%s cannot be written: %s.", file, e.getMessage());
+      }
+    }
+    return file;
+  }
+
+  private static void create(Path file, String secret) throws IOException {
     try {
-      WholeFile.createSecret(file, (Tokens.random() + "\n").getBytes(UTF_8));
+      WholeFile.createSecret(file, secret.getBytes(UTF_8));
     } catch (FileAlreadyExistsException _) {
-      // Another process was faster, and its password counts.
+      // Another process was faster, and its broker may use that secret already.
     }
   }
 

@@ -2,6 +2,8 @@ package io.coppice.embedded;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.PrivateDirectory;
+import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogFormat;
 import io.coppice.schemas.Topic;
@@ -15,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -48,76 +51,31 @@ public final class EmbeddedCluster implements AutoCloseable {
       new TopicCatalogue.Sizing(2, 1, Optional.empty());
 
   /**
-   * Starts a cluster on a free port for the registry, with few partitions.
+   * Starts a cluster on free ports, and waits until it serves clients. Only those who can read the
+   * directory can reach the log, and the directory is closed to other accounts.
    *
-   * @param port the broker's port on 127.0.0.1, or 0 for a free one
-   * @throws EmbeddedClusterException as {@link #start(Path, int, int, TopicCatalogue.Sizing)}
-   */
-  public static EmbeddedCluster start(Path directory, int port) {
-    return start(directory, port, 0, SMALL);
-  }
-
-  /**
-   * Starts a cluster that every account can reach, and waits until it serves clients.
-   *
-   * @param directory its data; created if it is new
-   * @param brokerPort the broker's port on 127.0.0.1, or 0 for a free one
-   * @param registryPort the registry's port on 127.0.0.1, or 0 for a free one
+   * @param directory its data and its secrets; created if it is new
    * @param sizing of topics that do not exist yet
-   * @throws EmbeddedClusterException if a port is taken or the directory cannot be used; nothing is
-   *     left running
+   * @throws EmbeddedClusterException if the directory cannot be used; nothing is left running
    * @throws TopicCatalogue.MismatchException if the directory holds topics that do not fit the
    *     catalogue
    */
-  public static EmbeddedCluster start(
-      Path directory, int brokerPort, int registryPort, TopicCatalogue.Sizing sizing) {
-    checkVersion(directory);
-    return start(directory, brokerPort, registryPort, sizing, Optional.empty(), _ -> {});
+  public static EmbeddedCluster startProtected(Path directory, TopicCatalogue.Sizing sizing) {
+    prepare(directory);
+    return start(directory, 0, 0, sizing, Optional.of(ClusterSecrets.in(directory)), _ -> {});
   }
 
   /**
-   * Like {@link #start(Path, int)}, but only those who can read the directory can reach the log.
+   * Like {@link #startProtected}, for a server. It keeps its ports across restarts, and lets
+   * standard tools read the log.
    *
-   * @param ownerKey as in {@link ClusterSecrets}
-   */
-  public static EmbeddedCluster startProtected(
-      Path directory, TopicCatalogue.Sizing sizing, Path ownerKey) {
-    checkVersion(directory);
-    return start(
-        directory, 0, 0, sizing, Optional.of(ClusterSecrets.in(directory, ownerKey)), _ -> {});
-  }
-
-  /**
-   * Starts a protected cluster for a server. It keeps its ports across restarts, and lets standard
-   * tools read the log.
-   *
-   * @param ownerKey as in {@link ClusterSecrets}
-   * @param readerKey as in {@link ReaderAccess}
    * @param warnings is told if another program has taken a port, so that the cluster has moved
-   * @throws EmbeddedClusterException as {@link #start(Path, int, int, TopicCatalogue.Sizing)}
    */
   public static EmbeddedCluster startServer(
-      Path directory,
-      TopicCatalogue.Sizing sizing,
-      Path ownerKey,
-      Path readerKey,
-      Consumer<Diagnostic> warnings)
-      throws IOException {
-    checkVersion(directory);
+      Path directory, TopicCatalogue.Sizing sizing, Consumer<Diagnostic> warnings) {
     Optional<ServerPorts> before = ServerPorts.read(directory);
     ServerPorts ports = ServerPorts.choose(before);
-    ReaderAccess readers = new ReaderAccess(directory, readerKey, ports.readers());
-    Optional<ClusterSecrets> secrets = Optional.of(ClusterSecrets.in(directory, ownerKey));
-    EmbeddedCluster cluster =
-        start(directory, ports.broker(), ports.registry(), sizing, secrets, readers::addListener);
-    try { // only now is it certain that no other server uses the directory
-      ports.write(directory);
-      readers.grantRights(cluster.config());
-      readers.writeFiles(cluster.config());
-    } catch (IOException | RuntimeException e) {
-      cluster.close();
-      throw e;
-    }
+    EmbeddedCluster cluster = startServer(directory, sizing, ports);
     if (before.isPresent() && !before.get().equals(ports)) {
       warnings.accept(
           Diagnostic.warning(
@@ -126,6 +84,70 @@ public final class EmbeddedCluster implements AutoCloseable {
               directory.resolve(ReaderAccess.FOR_JAVA)));
     }
     return cluster;
+  }
+
+  /**
+   * Starts the server of a demo. It also writes {@value ClientConfigFile#OF_OWNER}, for programs
+   * that must write, such as added aggregators.
+   *
+   * @param readerPort where standard tools read on 127.0.0.1, or 0 for a free port
+   * @throws EmbeddedClusterException also if that port is taken
+   */
+  public static EmbeddedCluster startDemo(Path directory, int readerPort) {
+    EmbeddedBroker.checkPort(readerPort);
+    ServerPorts ports = ServerPorts.choose(ServerPorts.read(directory), readerPort);
+    EmbeddedCluster cluster = startServer(directory, SMALL, ports);
+    try {
+      ClientConfigFile.write(directory.resolve(ClientConfigFile.OF_OWNER), cluster.config());
+      return cluster;
+    } catch (IOException e) {
+      cluster.close();
+      throw unwritable(directory, e);
+    }
+  }
+
+  private static EmbeddedCluster startServer(
+      Path directory, TopicCatalogue.Sizing sizing, ServerPorts ports) {
+    prepare(directory);
+    // In parallel, because each new key takes half a second.
+    var readerKey = CompletableFuture.runAsync(() -> ClusterSecrets.key(directory, "reader"));
+    Optional<ClusterSecrets> secrets = Optional.of(ClusterSecrets.in(directory));
+    readerKey.exceptionally(_ -> null).join(); // the next call repeats a failure
+    ReaderAccess readers =
+        new ReaderAccess(directory, ClusterSecrets.key(directory, "reader"), ports.readers());
+    EmbeddedCluster cluster =
+        start(directory, ports.broker(), ports.registry(), sizing, secrets, readers::addListener);
+    try { // only now is it certain that no other server uses the directory
+      ports.write(directory);
+      readers.grantRights(cluster.config());
+      readers.writeFiles(cluster.config());
+      return cluster;
+    } catch (IOException | RuntimeException e) {
+      cluster.close();
+      throw e instanceof RuntimeException known ? known : unwritable(directory, e);
+    }
+  }
+
+  /** Tells the user how tools reach the server in a directory. */
+  public static String howToRead(Path directory) {
+    return "To read the log, give %s to kcat, or %s to Java's tools and Coppice's commands."
+        .formatted(
+            directory.resolve(ReaderAccess.FOR_LIBRDKAFKA),
+            directory.resolve(ReaderAccess.FOR_JAVA));
+  }
+
+  /** A log must open even if its directory cannot be closed, as on a mounted volume. */
+  private static void prepare(Path directory) {
+    checkVersion(directory);
+    try {
+      PrivateDirectory.close(PrivateDirectory.create(directory));
+    } catch (IOException e) {
+      throw unwritable(directory, e);
+    }
+  }
+
+  private static EmbeddedClusterException unwritable(Path directory, Exception e) {
+    return new EmbeddedClusterException(e, "%s cannot be written: %s.", directory, e.getMessage());
   }
 
   private static EmbeddedCluster start(
@@ -149,15 +171,15 @@ public final class EmbeddedCluster implements AutoCloseable {
   }
 
   /**
-   * Starts a cluster on free ports over a new directory, which is deleted when the cluster is
-   * closed.
+   * Starts a cluster for tests and benchmarks. Every account can reach it, so it must never get a
+   * user's data. Its directory is deleted when it is closed.
    *
    * @param sizing fewer partitions start and stop faster
    */
   public static EmbeddedCluster startTemporary(TopicCatalogue.Sizing sizing) {
     try {
       Path directory = Files.createTempDirectory("coppice-cluster-");
-      EmbeddedCluster cluster = start(directory, 0, 0, sizing);
+      EmbeddedCluster cluster = start(directory, 0, 0, sizing, Optional.empty(), _ -> {});
       cluster.temporary = directory;
       return cluster;
     } catch (IOException e) {

@@ -114,7 +114,8 @@ public final class EmbeddedRegistry implements AutoCloseable {
     if (!authorization.stream()
         .allMatch(needed -> MessageDigest.isEqual(needed.getBytes(UTF_8), given))) {
       return error(
-          401, "This registry needs the password in the file reader.properties of its host.");
+          401,
+          "This registry needs the password in the file reader.properties of its host or demo.");
     }
     // Commands without --registry expect Apicurio's path, as in docker-compose.yml.
     String path = request.getRequestURI().getPath().replaceFirst("^/apis/ccompat/v7", "");

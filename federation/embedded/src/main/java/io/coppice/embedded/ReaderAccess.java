@@ -35,7 +35,7 @@ import org.apache.kafka.common.resource.ResourceType;
 record ReaderAccess(Path directory, Path key, int port) {
 
   static final String FOR_JAVA = "reader.properties";
-  private static final String FOR_LIBRDKAFKA = "reader.conf";
+  static final String FOR_LIBRDKAFKA = "reader.conf";
   private static final String PRINCIPAL = "User:CN=reader";
 
   private static final Duration RULES_LIMIT = Duration.ofMinutes(1);

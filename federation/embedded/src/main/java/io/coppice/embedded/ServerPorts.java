@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -54,6 +55,16 @@ record ServerPorts(int broker, int registry, int readers) {
                       new EmbeddedClusterException("No port from %d to %d is free.", FIRST, LAST)));
     }
     return of(chosen);
+  }
+
+  /** Like {@link #choose(Optional)}, with a port for readers that is known to be free. */
+  static ServerPorts choose(Optional<ServerPorts> before, int readers) {
+    ServerPorts old = before.orElse(new ServerPorts(0, 0, 0));
+    IntUnaryOperator yielding = port -> port == readers ? 0 : port;
+    return choose(
+        Optional.of(
+            new ServerPorts(
+                yielding.applyAsInt(old.broker), yielding.applyAsInt(old.registry), readers)));
   }
 
   private static ServerPorts of(List<Integer> ports) {

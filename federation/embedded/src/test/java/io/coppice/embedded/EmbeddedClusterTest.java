@@ -11,8 +11,6 @@ import io.coppice.schemas.Tick;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +49,7 @@ class EmbeddedClusterTest {
   @Test
   void readsATransactionAfterARestart(@TempDir Path directory) {
     Tick tick = new Tick("run", 3);
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0, 0, SMALL)) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.startProtected(directory, SMALL)) {
       ClusterConfig config = cluster.config();
       LogSerdes serdes = new LogSerdes(config.newRegistry());
       try (KafkaProducer<String, Tick> producer =
@@ -66,7 +64,7 @@ class EmbeddedClusterTest {
         producer.abortTransaction();
       }
     }
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.startProtected(directory, SMALL)) {
       assertThat(cluster.sizing()).isEqualTo(SMALL);
       assertThat(ticks(cluster.config()))
           .singleElement()
@@ -83,7 +81,7 @@ class EmbeddedClusterTest {
     Path runs = write(directory, "runs", OLDER_ID);
     Path ledger = write(directory, "rounds", OLDER_ID);
     byte[] before = Files.readAllBytes(runs);
-    assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0))
+    assertThatThrownBy(() -> EmbeddedCluster.startProtected(directory, SMALL))
         .isInstanceOf(EmbeddedClusterException.class)
         .hasMessageStartingWith("The log in " + directory + " has format 21, but");
     try (Stream<Path> files = Files.walk(directory)) {
@@ -126,14 +124,20 @@ class EmbeddedClusterTest {
   }
 
   @Test
-  void takenRegistryPortStopsTheBroker(@TempDir Path directory) throws IOException {
-    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-      assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0, taken.getLocalPort(), SMALL))
-          .isInstanceOf(EmbeddedClusterException.class)
-          .hasMessageContaining("Port " + taken.getLocalPort());
-    }
+  void aServerThatCannotWriteItsFilesStopsTheBroker(@TempDir Path directory) throws IOException {
+    Files.createDirectories(directory.resolve("reader.conf.part/in-the-way"));
+    assertThatThrownBy(() -> EmbeddedCluster.startDemo(directory, 0))
+        .isInstanceOf(EmbeddedClusterException.class)
+        .hasMessageContaining(directory + " cannot be written");
     // Would be refused if the broker still held its directory.
     BrokerDirectory.open(directory.resolve("broker")).close();
+  }
+
+  @Test
+  void theReadersGetTheirPortEvenIfTheBrokerHadIt() {
+    ServerPorts before = ServerPorts.choose(Optional.empty());
+    ServerPorts now = ServerPorts.choose(Optional.of(before), before.broker());
+    assertThat(now.readers()).isEqualTo(before.broker()).isNotEqualTo(now.broker());
   }
 
   private static List<ConsumerRecord<String, Tick>> ticks(ClusterConfig config) {

@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.coppice.aggregator.AggregatorConfig;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.PrivateDirectory;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.embedded.EmbeddedClusterException;
-import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
@@ -24,9 +24,7 @@ import io.coppice.service.HostReport;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -156,9 +154,7 @@ public final class Host implements AutoCloseable {
    * only warns.
    */
   private static void closeToOthers(Path directory, List<Diagnostic> warnings) {
-    try {
-      Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-    } catch (IOException | UnsupportedOperationException e) {
+    if (!PrivateDirectory.close(directory)) {
       warnings.add(
           Diagnostic.warning(
               "open-directory",
@@ -174,7 +170,7 @@ public final class Host implements AutoCloseable {
 
   private static HostServices startServices(
       Coalition coalition, Options options, MeterRegistry meters, Consumer<Diagnostic> warnings)
-      throws IOException, InterruptedException {
+      throws InterruptedException {
     Path directory = coalition.directory();
     TestData test =
         run ->
@@ -191,9 +187,8 @@ public final class Host implements AutoCloseable {
       }
       EmbeddedCluster broker =
           options.isTemporary()
-              ? EmbeddedCluster.startProtected(directory, SIZING, coalition.ownerKey())
-              : EmbeddedCluster.startServer(
-                  directory, SIZING, coalition.ownerKey(), coalition.readerKey(), warnings);
+              ? EmbeddedCluster.startProtected(directory, SIZING)
+              : EmbeddedCluster.startServer(directory, SIZING, warnings);
       return HostServices.start(directory, broker, test, meters);
     }
     ClusterOptions cluster = options.cluster().get();
@@ -212,7 +207,7 @@ public final class Host implements AutoCloseable {
    * also written into the coalition's file {@value #PAGE_FILE}.
    */
   public String startPage() throws IOException {
-    String address = services.page(PageAccess.withNewToken());
+    String address = services.page();
     WholeFile.writeSecret(
         coalition.directory().resolve(PAGE_FILE), (address + "\n").getBytes(UTF_8));
     return address;

@@ -125,10 +125,10 @@ public final class HostServices implements AutoCloseable {
     return log;
   }
 
-  /** Where a browser shows the runs live. The first call starts the page, with this access. */
-  public synchronized String page(PageAccess access) {
+  /** Where a browser shows the runs live. The first call starts the page, with a new token. */
+  public synchronized String page() {
     if (page == null) {
-      page = PageServer.local(log, access);
+      page = PageServer.local(log, PageAccess.withNewToken());
     }
     return page.addressWithToken();
   }

@@ -50,7 +50,7 @@ class PageServerTest {
   void start() {
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
     log = EventLog.of(cluster.config());
-    server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
+    server = new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", 0);
   }
 
   @AfterAll
@@ -125,7 +125,7 @@ class PageServerTest {
   @Test
   void namesTheTakenPort() {
     int taken = port(server);
-    assertThatThrownBy(() -> new PageServer(log, PageAccess.local(), "127.0.0.1", taken))
+    assertThatThrownBy(() -> new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", taken))
         .isInstanceOf(UserError.class)
         .hasMessage(
             "The page cannot listen on 127.0.0.1:%d; choose another --port.".formatted(taken));
@@ -133,8 +133,8 @@ class PageServerTest {
 
   @Test
   void usesAnotherPortIfTheDefaultIsTaken() throws Exception {
-    try (PageServer one = PageServer.local(log, PageAccess.local());
-        PageServer other = PageServer.local(log, PageAccess.local())) {
+    try (PageServer one = PageServer.local(log, PageAccess.open(List.of()));
+        PageServer other = PageServer.local(log, PageAccess.open(List.of()))) {
       assertThat(get(one, "/").statusCode()).isEqualTo(200);
       assertThat(get(other, "/").statusCode()).isEqualTo(200);
     }

@@ -72,7 +72,7 @@ class PageTest {
     chromium = new TestBrowser();
     cluster = EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()));
     log = EventLog.of(cluster.config());
-    server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
+    server = new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", 0);
   }
 
   @AfterAll
@@ -468,7 +468,7 @@ class PageTest {
   @Test
   void aClosedServerHasFreedItsPort() throws Exception {
     for (int attempt = 0; attempt < 10; attempt++) {
-      PageServer server = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
+      PageServer server = new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", 0);
       URI address = URI.create(server.address());
       server.close();
       new ServerSocket(address.getPort(), 1, InetAddress.getByName(address.getHost())).close();
@@ -480,7 +480,7 @@ class PageTest {
     try (WrittenRun run = newRun("away", 60);
         BrowserContext context = context(ColorScheme.LIGHT)) {
       run.playRound(0.5);
-      PageServer first = new PageServer(log, PageAccess.local(), "127.0.0.1", 0);
+      PageServer first = new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", 0);
       String address = first.address();
       int port = Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
       Page page = context.newPage();
@@ -489,7 +489,7 @@ class PageTest {
       first.close();
       for (int restart = 1; restart <= 2; restart++) {
         IntStream.range(0, 5).forEach(r -> run.playRound(0.5));
-        try (PageServer next = new PageServer(log, PageAccess.local(), "127.0.0.1", port)) {
+        try (PageServer next = new PageServer(log, PageAccess.open(List.of()), "127.0.0.1", port)) {
           assertThat(page.locator("tbody tr")).hasCount(1 + 10 * restart - 5);
           context.setOffline(true);
           IntStream.range(0, 5).forEach(r -> run.playRound(0.5));

@@ -77,9 +77,10 @@ class PicturesTest {
     Path directory = Repository.file(System.getProperty(LOG));
     Files.createDirectories(IMAGES);
     try (TestBrowser chromium = new TestBrowser();
-        EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0);
+        EmbeddedCluster cluster = EmbeddedCluster.startProtected(directory, EmbeddedCluster.SMALL);
         PageServer server =
-            new PageServer(EventLog.of(cluster.config()), PageAccess.local(), "127.0.0.1", 0)) {
+            new PageServer(
+                EventLog.of(cluster.config()), PageAccess.open(List.of()), "127.0.0.1", 0)) {
       TrainingPlan run =
           TrainingPlans.find(EventLog.of(cluster.config()), Optional.empty()).orElseThrow();
       String address = server.address() + "/#/run/" + run.id();

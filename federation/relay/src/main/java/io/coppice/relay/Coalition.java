@@ -3,6 +3,7 @@ package io.coppice.relay;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.common.WholeFile;
+import io.coppice.common.tls.ServerKey;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.relay.Invitation;
 import io.coppice.protocol.relay.Membership;
@@ -10,15 +11,12 @@ import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.keys.KeyFile;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.net.URI;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
-import java.util.Properties;
 
 /**
  * The operator's directory for a coalition. It holds the relay's address, its TLS key, and the
@@ -35,12 +33,11 @@ public record Coalition(Path directory, URI address) {
   public static final int DEFAULT_PORT = 8443;
 
   private static final String ADDRESS = "address";
-  private static final String CLUSTER = "cluster.properties";
+  private static final String CLUSTER = ClientConfigFile.OF_OWNER;
   private static final String MOVED = "moved.txt";
   private static final String TEST_DATA = "test-data";
   private static final String SCHEMAS = "test-schemas";
   private static final String UNPROTECTED = "unprotected.txt";
-  private static final String OWNER = "owner";
   private static final String KEY = "relay.p12";
   private static final String EVALUATOR_KEY = "evaluator.pem";
   private static final String EVALUATOR_HEAD =
@@ -139,19 +136,8 @@ public record Coalition(Path directory, URI address) {
    */
   public void writeCluster(ClusterConfig cluster) {
     Path file = directory.resolve(CLUSTER);
-    Properties all = new Properties();
-    all.putAll(cluster.clientProperties());
-    all.putAll(cluster.registryProperties());
-    all.put("bootstrap.servers", cluster.bootstrapServers());
-    all.put("schema.registry.url", cluster.registryUrl());
-    all.put(ClientConfigFile.TOPIC_PREFIX, cluster.topicPrefix());
-    StringWriter text = new StringWriter();
     try {
-      all.store(
-          text,
-          "Where the log of this coalition is. Commands find this file in the directory coalition,"
-              + " or by --command-config.");
-      WholeFile.writeSecret(file, text.toString().getBytes(UTF_8));
+      ClientConfigFile.write(file, cluster);
     } catch (IOException e) {
       throw UserError.failed(e, file + " cannot be written: " + e.getMessage() + ".");
     }
@@ -159,9 +145,7 @@ public record Coalition(Path directory, URI address) {
 
   /** Whether the log was last in a cluster other than the host's built-in one. */
   public boolean hasUsedOtherCluster() {
-    return text(directory.resolve(CLUSTER))
-        .filter(last -> !last.contains(OWNER + ".pem"))
-        .isPresent();
+    return text(directory.resolve(CLUSTER)).filter(last -> !last.contains("owner.pem")).isPresent();
   }
 
   /**
@@ -238,32 +222,6 @@ public record Coalition(Path directory, URI address) {
   /** The relay's TLS key and certificate. The first call creates them. */
   public ServerKey key() {
     return ServerKey.in(directory.resolve(KEY), address.getHost());
-  }
-
-  /** The PEM file with which Coppice reads and writes the log. The first call creates it. */
-  public Path ownerKey() {
-    return logKey(OWNER);
-  }
-
-  /** The PEM file with which tools on this machine may read the log. The first call creates it. */
-  public Path readerKey() {
-    return logKey("reader");
-  }
-
-  private Path logKey(String subject) {
-    Path file = directory.resolve(subject + ".pem");
-    if (Files.notExists(file)) {
-      Path store = directory.resolve(subject + ".p12");
-      try {
-        WholeFile.createSecret(file, ServerKey.in(store, subject).pem().getBytes(UTF_8));
-        WholeFile.delete(store);
-      } catch (FileAlreadyExistsException _) {
-        // Another process was faster, and its broker may use that key already.
-      } catch (IOException e) {
-        throw UserError.failed(e, file + " cannot be written: " + e.getMessage() + ".");
-      }
-    }
-    return file;
   }
 
   /**

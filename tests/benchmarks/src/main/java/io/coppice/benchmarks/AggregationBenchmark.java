@@ -86,8 +86,7 @@ public final class AggregationBenchmark implements Callable<Integer> {
     Path directory = Files.createTempDirectory("coppice-benchmark-");
     List<AggregatorService> aggregators = new ArrayList<>();
     List<GeneratedRun> runs = new ArrayList<>();
-    try (EmbeddedCluster cluster =
-            EmbeddedCluster.start(directory, 0, 0, TopicCatalogue.Sizing.DEFAULT);
+    try (EmbeddedCluster cluster = EmbeddedCluster.startTemporary(TopicCatalogue.Sizing.DEFAULT);
         LogReader reader = EventLog.of(cluster.config()).reader()) {
       EventLog log = EventLog.of(cluster.config());
       try {

@@ -175,7 +175,7 @@ public final class TrafficBenchmark implements Callable<Integer> {
     }
 
     Result measure(int agents, Way way) throws Exception {
-      EmbeddedCluster cluster = keep(EmbeddedCluster.start(directory, 0, 0, Sizing.DEFAULT));
+      EmbeddedCluster cluster = keep(EmbeddedCluster.startTemporary(Sizing.DEFAULT));
       log = EventLog.of(cluster.config());
       keep(GeneratedRun.startAggregator(log, cluster.sizing(), directory));
       String agent = LocalPartners.agentId(0, agents);

@@ -4,14 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.relay.Coalition;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.schemas.ClusterConfig;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.testing.Await;
-import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
@@ -50,10 +48,8 @@ class ProtectedClusterTest {
   @TempDir private Path directory;
   private final List<Diagnostic> warnings = new ArrayList<>();
 
-  private EmbeddedCluster start() throws IOException {
-    Coalition keys = new Coalition(directory, URI.create("https://localhost"));
-    return EmbeddedCluster.startServer(
-        directory, SMALL, keys.ownerKey(), keys.readerKey(), warnings::add);
+  private EmbeddedCluster start() {
+    return EmbeddedCluster.startServer(directory, SMALL, warnings::add);
   }
 
   private Map<String, Object> reader() {
@@ -117,7 +113,7 @@ class ProtectedClusterTest {
       }
       new LogSerdes(config.newRegistry()).registerAll(config.topicPrefix());
     }
-    assertThatThrownBy(() -> EmbeddedCluster.start(directory, 0))
+    assertThatThrownBy(() -> EmbeddedBroker.start(directory.resolve("broker"), 0))
         .hasMessageContaining("would open to other accounts");
     for (String name :
         List.of(

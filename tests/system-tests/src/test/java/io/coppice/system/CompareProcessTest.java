@@ -70,7 +70,7 @@ class CompareProcessTest {
     assertThat(compared.exitCode()).as(compared.toString()).isZero();
     assertThat(compared.out()).contains("Comparing prunefl, none, none-warm");
 
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(out, 0);
+    try (EmbeddedCluster cluster = EmbeddedCluster.startProtected(out, EmbeddedCluster.SMALL);
         RunView pruned = view(cluster, "prunefl");
         RunView warm = view(cluster, "none-warm");
         RunView cold = view(cluster, "none")) {
@@ -128,7 +128,8 @@ class CompareProcessTest {
   }
 
   private static void everyRunHolds(Path directory, int runs) {
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+    try (EmbeddedCluster cluster =
+        EmbeddedCluster.startProtected(directory, EmbeddedCluster.SMALL)) {
       EventLog kafka = EventLog.of(cluster.config());
       List<TrainingPlan> found = TrainingPlans.all(kafka);
       assertThat(found).hasSize(runs);

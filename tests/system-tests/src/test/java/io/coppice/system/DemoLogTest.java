@@ -98,7 +98,7 @@ class DemoLogTest {
     namesAChangedUpdate(bundle);
     reportsErrorsInOneSentence(bundle);
 
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.startDemo(directory, 0)) {
       log = cluster.config();
       CommandRun audit = onLog("audit", "verify");
       assertThat(audit.err()).isEmpty();
@@ -317,7 +317,7 @@ class DemoLogTest {
     return CommandRun.of(
         Stream.concat(
                 Stream.of(arguments),
-                Stream.of("--bootstrap", log.bootstrapServers(), "--registry", log.registryUrl()))
+                Stream.of("--command-config=" + directory.resolve("reader.properties")))
             .toArray(String[]::new));
   }
 

@@ -244,7 +244,8 @@ class DemoProcessTest {
   }
 
   private static void theLogHolds(Path directory) {
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(directory, 0)) {
+    try (EmbeddedCluster cluster =
+        EmbeddedCluster.startProtected(directory, EmbeddedCluster.SMALL)) {
       EventLog kafka = EventLog.of(cluster.config());
       assertThat(TrainingPlans.all(kafka)).hasSize(1);
       TrainingPlan run = TrainingPlans.find(kafka, Optional.empty()).orElseThrow();

@@ -93,7 +93,7 @@ class DiskTamperTest {
 
   /** The result of an audit of the edited log. */
   private Verification verify() throws InterruptedException {
-    try (EmbeddedCluster cluster = EmbeddedCluster.start(log, 0)) {
+    try (EmbeddedCluster cluster = EmbeddedCluster.startProtected(log, EmbeddedCluster.SMALL)) {
       try (KafkaEvidence evidence = new KafkaEvidence(EventLog.of(cluster.config()))) {
         TrainingPlan run =
             evidence.find(Optional.empty()).map(TrainingPlans::require).orElseThrow();

@@ -67,7 +67,7 @@ class HostPortsTest extends CoalitionStory {
     assertThat(reading.exitCode()).as(reading.toString()).isZero();
 
     host.kill();
-    try (var stopped = LogOption.open(operator.file("coalition"), 0)) {
+    try (var stopped = LogOption.open(operator.file("coalition"))) {
       assertThat(stopped.log().cluster().clientProperties()).containsKey("ssl.keystore.location");
     }
   }

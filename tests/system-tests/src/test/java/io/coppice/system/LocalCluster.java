@@ -80,7 +80,7 @@ final class LocalCluster extends TestCluster {
    * @param log the directory of the log, which remains
    */
   LocalCluster(Dataset train, Dataset test, Path streams, Path log) throws InterruptedException {
-    this(train, test, streams, EmbeddedCluster.start(log, 0, 0, SIZING));
+    this(train, test, streams, EmbeddedCluster.startProtected(log, SIZING));
   }
 
   private LocalCluster(Dataset train, Dataset test, Path streams, EmbeddedCluster embedded)

@@ -9,15 +9,18 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/** The directories of a released version. The README beside their archive describes them. */
+/** The directories of earlier versions. The README beside their archives describes them. */
 final class StoredDirectories {
-
-  private static final String ARCHIVE = "/stored-directories/d8c5e001d.tar.zst";
 
   private StoredDirectories() {}
 
   /** Gives each machine a subdirectory, with the stored permissions and links. */
   static void unpack(Path directory) throws IOException, InterruptedException {
+    unpack("d8c5e001d", directory);
+  }
+
+  static void unpack(String name, Path directory) throws IOException, InterruptedException {
+    String resource = "/stored-directories/" + name + ".tar.zst";
     Process tar =
         new ProcessBuilder("tar", "-xpf", "-")
             .directory(directory.toFile())
@@ -25,7 +28,7 @@ final class StoredDirectories {
             .start();
     try (InputStream archive =
             new ZstdInputStream(
-                Objects.requireNonNull(StoredDirectories.class.getResourceAsStream(ARCHIVE)));
+                Objects.requireNonNull(StoredDirectories.class.getResourceAsStream(resource)));
         OutputStream input = tar.getOutputStream()) {
       archive.transferTo(input);
     }

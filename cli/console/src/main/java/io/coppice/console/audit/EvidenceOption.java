@@ -106,7 +106,7 @@ final class EvidenceOption {
       return openBundle(bundle.dir);
     }
     if (directory != null) {
-      return openLog(LogOption.open(directory.dir, 0), "the log in " + directory.dir);
+      return openLog(LogOption.open(directory.dir), "the log in " + directory.dir);
     }
     return openLog(new OpenLog(cluster.open(), () -> {}), "the log at " + cluster.brokers());
   }

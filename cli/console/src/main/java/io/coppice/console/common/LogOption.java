@@ -7,7 +7,6 @@ import io.coppice.embedded.EmbeddedClusterException;
 import io.coppice.partner.models.ModelGate;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.protocol.log.EventLog;
-import io.coppice.relay.Coalition;
 import io.coppice.service.ClusterOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +70,7 @@ public final class LogOption {
      */
     public OpenLog open() throws InterruptedException {
       return directory != null
-          ? LogOption.open(directory.dir, 0)
+          ? LogOption.open(directory.dir)
           : new OpenLog(cluster.open(), () -> {});
     }
   }
@@ -79,22 +78,22 @@ public final class LogOption {
   private LogOption() {}
 
   /**
-   * Starts the broker and the registry of a demo's directory, or of a stopped host's. A host's stay
-   * closed to other accounts.
+   * Starts the broker and the registry of a demo's directory, or of a stopped host's. Other
+   * accounts cannot reach them.
    *
-   * @param port of a demo's broker; 0 for a free one
    * @throws UserError if the directory has no log
    * @throws EmbeddedClusterException if another process uses it
    */
-  public static OpenLog open(Path dir, int port) {
+  public static OpenLog open(Path dir) {
+    requireLog(dir);
+    EmbeddedCluster embedded = EmbeddedCluster.startProtected(dir, EmbeddedCluster.SMALL);
+    return new OpenLog(EventLog.of(embedded.config()), embedded);
+  }
+
+  /** Refuses a directory that has no log. */
+  public static void requireLog(Path dir) {
     if (!Files.isDirectory(dir.resolve("broker"))) {
       throw UserError.badInput("--dir " + dir + " has no log of a demo or a comparison.");
     }
-    Optional<Coalition> hosted = Coalition.find(dir);
-    EmbeddedCluster embedded =
-        hosted.isPresent()
-            ? EmbeddedCluster.startProtected(dir, EmbeddedCluster.SMALL, hosted.get().ownerKey())
-            : EmbeddedCluster.start(dir, port);
-    return new OpenLog(EventLog.of(embedded.config()), embedded);
   }
 }

@@ -2,8 +2,8 @@ package io.coppice.console.serve;
 
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.LogOption;
-import io.coppice.console.common.LogOption.OpenLog;
 import io.coppice.console.common.Subcommand;
+import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.relay.Coalition;
 import io.coppice.service.StopSignal;
 import picocli.CommandLine.Command;
@@ -26,12 +26,10 @@ public final class ServeCommand extends Subcommand {
           "%s is the directory of a host: start 'coppice host', and give your tools its file reader.properties or reader.conf.",
           directory.dir);
     }
+    LogOption.requireLog(directory.dir);
     try (StopSignal stop = new StopSignal();
-        OpenLog log = LogOption.open(directory.dir, port)) {
-      out.printf(
-          "Kafka at %s, schema registry at %s%n",
-          log.log().cluster().bootstrapServers(), log.log().cluster().registryUrl());
-      out.printf("Ctrl-C ends it.%n");
+        EmbeddedCluster _ = EmbeddedCluster.startDemo(directory.dir, port)) {
+      out.printf("%s%nCtrl-C ends it.%n", EmbeddedCluster.howToRead(directory.dir));
       stop.await();
     }
   }

@@ -147,7 +147,7 @@ public final class Comparison {
     }
     List<String> rivals = rivals();
     say(
-        "Watch the runs side by side in a browser: %s/#/compare?runs=%s",
+        "Watch the runs side by side in a browser: %s#/compare?runs=%s",
         federation.page(), rivals.stream().map(Comparison::runId).collect(Collectors.joining(",")));
     for (String rival : rivals) {
       say("%n%s (%d of %d)", rival, rivals.indexOf(rival) + 1, rivals.size());

@@ -10,6 +10,7 @@ import io.coppice.common.Shell;
 import io.coppice.common.user.ReportFile;
 import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
+import io.coppice.embedded.EmbeddedCluster;
 import io.coppice.experiments.federation.DiskSpace;
 import io.coppice.experiments.federation.Federation;
 import io.coppice.experiments.federation.Interruptible;
@@ -55,7 +56,7 @@ import java.util.function.Consumer;
  * @param dataOptions what the agents train on
  * @param warmStart what the user has said about one
  * @param directory keeps the log
- * @param port the broker's port on 127.0.0.1; 0 for a free one
+ * @param port where the user's tools read the log on 127.0.0.1; 0 for a free one
  * @param report file for the figures as JSON
  * @param details for lines that most users do not need
  * @param openLogFile called with the file for log lines, once the directory has been checked
@@ -192,10 +193,8 @@ public record Demo(
 
     if (isDetailed) {
       describePrivacy(defined, data, shares);
-      details.printf(
-          "Kafka at %s, schema registry at %s%n",
-          log.cluster().bootstrapServers(), log.cluster().registryUrl());
-      say("Watch it in a browser: %s/#/run/%s%n", federation.page(), defined.id());
+      details.println(EmbeddedCluster.howToRead(directory));
+      say("Watch it in a browser: %s#/run/%s%n", federation.page(), defined.id());
     }
     try (RunView view = new RunView(log, defined)) {
       federation.train(view, shares, data.link(), out);

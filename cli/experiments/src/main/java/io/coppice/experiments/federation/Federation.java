@@ -24,7 +24,6 @@ import io.coppice.host.HostServices;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
 import io.coppice.page.terminal.RunDisplay;
-import io.coppice.page.web.PageAccess;
 import io.coppice.planner.LocalPartners;
 import io.coppice.planner.Plan;
 import io.coppice.planner.SettingsText;
@@ -88,7 +87,7 @@ public final class Federation implements AutoCloseable {
    * Starts everything but the agents.
    *
    * @param directory keeps the log
-   * @param port the broker's port on 127.0.0.1; 0 for a free one
+   * @param port where the user's tools read the log on 127.0.0.1; 0 for a free one
    * @param test held-out data
    * @param out told what is being started, as that takes some seconds
    * @throws EmbeddedClusterException if something cannot be started
@@ -97,7 +96,7 @@ public final class Federation implements AutoCloseable {
     var _ = WarmUp.ahead(test.kind() == DataKind.IMAGES);
     out.printf(
         "Starting a Kafka broker, the aggregator and the pruning service in %s ...%n", directory);
-    EmbeddedCluster cluster = EmbeddedCluster.start(directory, port);
+    EmbeddedCluster cluster = EmbeddedCluster.startDemo(directory, port);
     return new Federation(
         directory,
         HostServices.start(
@@ -121,9 +120,9 @@ public final class Federation implements AutoCloseable {
     return log;
   }
 
-  /** Where a browser shows the runs live. */
+  /** Where a browser shows the runs live. The address ends with the token. */
   public String page() {
-    return services.page(PageAccess.local());
+    return services.page();
   }
 
   /**

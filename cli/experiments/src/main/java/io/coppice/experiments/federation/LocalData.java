@@ -3,6 +3,7 @@ package io.coppice.experiments.federation;
 import io.coppice.agent.DeviceLink;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
+import io.coppice.common.PrivateDirectory;
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
@@ -29,6 +30,7 @@ import io.coppice.planner.RunPlanner;
 import io.coppice.planner.Simulation;
 import io.coppice.planner.TrainingDefaults;
 import io.coppice.protocol.definition.DefinitionRules;
+import io.coppice.relay.Coalition;
 import io.coppice.run.AgentData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
@@ -421,8 +423,8 @@ public final class LocalData {
   }
 
   /**
-   * Makes a directory ready for a run on these data, keeps the keys of partners there, and sends
-   * log lines there.
+   * Makes a directory private and ready for a run on these data, keeps the keys of partners there,
+   * and sends log lines there.
    *
    * @param option that names the directory
    * @param openLogFile called with the file that takes log lines
@@ -432,11 +434,19 @@ public final class LocalData {
     if (directory.toString().isBlank()) {
       throw UserError.badInput(option + " names no directory.");
     }
+    if (Coalition.find(directory).isPresent()) {
+      throw UserError.badInput(
+          "%s %s is the directory of a host: choose another one.", option, directory);
+    }
     EmbeddedCluster.checkVersion(directory);
     Path file = directory.resolve(FILE);
     String before;
     try {
-      Files.createDirectories(directory);
+      if (!PrivateDirectory.close(PrivateDirectory.create(directory))) {
+        throw UserError.badInput(
+            "%s %s cannot be closed to other accounts: choose a directory that only you use.",
+            option, directory);
+      }
       if (!Files.exists(file)) {
         WholeFile.write(file, part -> Files.writeString(part, toString()));
       }

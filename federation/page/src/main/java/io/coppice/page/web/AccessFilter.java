@@ -57,7 +57,7 @@ class AccessFilter {
     if (!access.admits(request.getPath())) {
       return refusal(
           HttpStatus.UNAUTHORIZED,
-          "Add ?token= and the page's token to the address. 'coppice host' makes a new one at each start, and writes the address into page.txt.");
+          "Add ?token= and the page's token to the address. Coppice makes a new one at each start, and prints the address; 'coppice host' writes it into page.txt.");
     }
     return null;
   }

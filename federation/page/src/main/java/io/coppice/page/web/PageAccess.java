@@ -22,13 +22,8 @@ public record PageAccess(Set<String> names, Optional<String> token) {
 
   private static final Set<String> LOOPBACK = Set.of("localhost", "127.0.0.1", "[::1]");
 
-  /** Access for everybody who can reach a server on this machine. */
-  public static PageAccess local() {
-    return new PageAccess(LOOPBACK, Optional.empty());
-  }
-
   /**
-   * Access for everybody who can reach a server with further host names.
+   * Access for everybody who can reach the server, as localhost or by further host names.
    *
    * @param names such as the proxy's name
    */

@@ -1,4 +1,4 @@
-package io.coppice.relay;
+package io.coppice.common.tls;
 
 import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
@@ -12,11 +12,10 @@ import java.security.KeyStore;
 import java.util.Base64;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
-import org.apache.commons.io.FileUtils;
 
 /**
- * The key and certificate with which a relay serves TLS. The certificate is self-signed.
- * Invitations carry it, so partners need no certificate authority.
+ * The key and certificate with which a relay or a broker serves TLS. The certificate is
+ * self-signed. Invitations carry that of a relay, so partners need no certificate authority.
  */
 public record ServerKey(KeyStore store) {
 
@@ -85,7 +84,7 @@ public record ServerKey(KeyStore store) {
     } catch (FileAlreadyExistsException e) {
       // Another process was faster: its key counts.
     }
-    FileUtils.deleteDirectory(part.getParent().toFile());
+    WholeFile.deleteAll(part.getParent());
   }
 
   /** The certificate for invitations, in base64. */
@@ -98,7 +97,7 @@ public record ServerKey(KeyStore store) {
   }
 
   /** The private key and the certificate, as the text of a PEM file. */
-  String pem() {
+  public String pem() {
     try {
       return block("PRIVATE KEY", store.getKey(NAME, PASSWORD).getEncoded())
           + block("CERTIFICATE", store.getCertificate(NAME).getEncoded());

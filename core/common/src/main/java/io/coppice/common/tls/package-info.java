@@ -1,0 +1,2 @@
+/** Self-signed keys for TLS. */
+package io.coppice.common.tls;
