@@ -39,8 +39,11 @@ final class BrokerSettings {
    * Adds a listener for other machines. The broker still talks to itself on 127.0.0.1, so it need
    * not reach its own public name.
    */
-  static void open(Properties settings, InetSocketAddress name) {
-    addListener(settings, "NETWORK", "", name, "PLAINTEXT");
+  static void open(Properties settings, InetSocketAddress name, boolean isProtected) {
+    addListener(settings, "NETWORK", "", name, isProtected ? "SSL" : "PLAINTEXT");
+    // It trusts one certificate at most, so the names in that need not matter to it.
+    settings.remove("authorizer.class.name");
+    settings.put("ssl.endpoint.identification.algorithm", "");
   }
 
   /**

@@ -73,11 +73,17 @@ public final class EmbeddedBroker implements AutoCloseable {
    * Starts a broker that also serves other machines, on all addresses of this one.
    *
    * @param name how they reach it
+   * @param key a PEM file with a private key and its self-signed certificate, which the broker and
+   *     its clients both show; empty for a broker that everybody can reach
    * @throws EmbeddedClusterException as {@link #start(Path, int)}
    */
-  public static EmbeddedBroker start(Path directory, InetSocketAddress name) {
+  public static EmbeddedBroker start(Path directory, InetSocketAddress name, Optional<Path> key) {
     checkPort(name.getPort());
-    return start(directory, 0, settings -> BrokerSettings.open(settings, name));
+    return start(
+        directory,
+        0,
+        key.map(file -> new ClusterSecrets(file, "")), // there is no registry
+        settings -> BrokerSettings.open(settings, name, key.isPresent()));
   }
 
   /**

@@ -87,7 +87,8 @@ class EmbeddedBrokerTest {
   void tellsOtherMachinesItsName() throws Exception {
     int port = LoopbackPorts.choose(0).broker();
     try (EmbeddedBroker broker =
-            EmbeddedBroker.start(temp, InetSocketAddress.createUnresolved("localhost", port));
+            EmbeddedBroker.start(
+                temp, InetSocketAddress.createUnresolved("localhost", port), Optional.empty());
         Admin admin = Admin.create(Map.of("bootstrap.servers", "127.0.0.1:" + port))) {
       assertThat(admin.describeCluster().nodes().get())
           .extracting(node -> node.host() + ":" + node.port())

@@ -13,6 +13,7 @@ import io.coppice.schemas.TopicCatalogue.Sizing;
 import io.coppice.testing.Await;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -27,9 +28,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.GroupAuthorizationException;
 import org.apache.kafka.common.errors.SslAuthenticationException;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -130,6 +134,42 @@ class ProtectedClusterTest {
               PosixFilePermissions.toString(Files.getPosixFilePermissions(directory.resolve(name))))
           .isEqualTo("rw-------");
     }
+  }
+
+  /** The chart upgrades its broker in this way. */
+  @Test
+  void anOpenBrokerForOtherMachinesKeepsItsLogWhenItGetsAKey() throws Exception {
+    Path log = directory.resolve("broker");
+    var name = InetSocketAddress.createUnresolved("localhost", LoopbackPorts.choose(0).broker());
+    String address = "localhost:" + name.getPort();
+    Map<String, Object> client = new HashMap<>(Map.of("bootstrap.servers", address));
+    try (EmbeddedBroker _ = EmbeddedBroker.start(log, name, Optional.empty());
+        Admin admin = Admin.create(client)) {
+      admin.createTopics(List.of(new NewTopic(TOPIC, 1, (short) 1))).all().get();
+      write(new HashMap<>(client), "a sum");
+    }
+
+    Coalition keys = new Coalition(directory, URI.create("https://localhost"));
+    Path key = keys.readerKey(); // any subject will do
+    client.putAll(new ClusterSecrets(key, "").kafkaProperties());
+    try (EmbeddedBroker broker = EmbeddedBroker.start(log, name, Optional.of(key));
+        var consumer =
+            new KafkaConsumer<>(client, new StringDeserializer(), new StringDeserializer())) {
+      consumer.assign(List.of(new TopicPartition(TOPIC, 0)));
+      consumer.seekToBeginning(consumer.assignment());
+      assertThat(consumer.poll(Await.LIMIT))
+          .extracting(ConsumerRecord::value)
+          .containsExactly("a sum");
+
+      assertClosed("bootstrap.servers", address);
+      assertClosed("bootstrap.servers", broker.bootstrap());
+      Map<String, Object> stranger = new HashMap<>(client);
+      stranger.put("ssl.keystore.location", keys.ownerKey().toString());
+      assertThatThrownBy(() -> write(stranger, "junk"))
+          .hasCauseInstanceOf(SslAuthenticationException.class);
+    }
+    assertThatThrownBy(() -> EmbeddedBroker.start(log, name, Optional.empty()))
+        .isInstanceOf(EmbeddedClusterException.class);
   }
 
   private static void assertClosed(String key, String address) {

@@ -5,8 +5,10 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.service.StopSignal;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -23,6 +25,9 @@ public final class BrokerCommand extends Subcommand {
   @Option(names = "--dir", paramLabel = "DIR", defaultValue = "broker")
   private Path directory;
 
+  @Option(names = "--key", paramLabel = "FILE")
+  private Optional<Path> key = Optional.empty();
+
   @Override
   protected void execute() throws InterruptedException {
     if (!name.matches("[\\w.-]+")) {
@@ -31,9 +36,12 @@ public final class BrokerCommand extends Subcommand {
     if (port < 1 || port > 65_535) {
       throw UserError.badInput("--port is %d; it must be 1 to 65535.", port);
     }
+    if (key.isPresent() && !Files.isReadable(key.get())) {
+      throw UserError.badInput("--key: %s cannot be read.", key.get());
+    }
     try (StopSignal stop = new StopSignal();
         EmbeddedBroker broker =
-            EmbeddedBroker.start(directory, InetSocketAddress.createUnresolved(name, port))) {
+            EmbeddedBroker.start(directory, InetSocketAddress.createUnresolved(name, port), key)) {
       out.printf("Kafka at %s:%d. Ctrl-C ends it.%n", name, port);
       while (!stop.await(Duration.ofSeconds(1))) {
         if (broker.hasFailed()) {
