@@ -8,14 +8,14 @@ image:
   pullSecrets: []         # names of secrets
 
 kafka:
-  bootstrap: ""           # your brokers, such as log-kafka-bootstrap:9092. Empty: one broker in the chart, to try it out
+  bootstrap: ""           # your brokers, such as log-kafka-bootstrap:9092. Empty: one broker in the chart
   registry: ""            # the URL of your schema registry. Empty: 'coppice registry'
   topicPrefix: coppice.   # two installations on one Kafka need different ones
   # The name of a secret with the key client.properties, for TLS and passwords. With a user per role, give
   # aggregator, pruningService, relay, page and console their own clientProperties.
   clientProperties: ""
 
-# The broker of the chart. It has no replicas, no TLS and no passwords.
+# The broker of the chart. It has no replicas. Clients need the key in the chart's secret, such as coppice-keys.
 broker:
   storage: 10Gi
   resources: {requests: {cpu: 250m}, limits: {memory: 1Gi}}
@@ -43,10 +43,10 @@ relay:
     annotations: {}
   resources: {requests: {cpu: 50m}, limits: {memory: 384Mi}}
 
-# Shows the runs in a browser. Every pod of the cluster can open it, unless it has a token.
+# Shows the runs in a browser. It needs a token.
 page:
   enabled: true
-  token: ""               # the name of a secret with the key token
+  token: ""               # the name of a secret with the key token. Empty: the chart creates one
   resources: {requests: {cpu: 50m}, limits: {memory: 384Mi}}
 
 # An idle container for your commands: kubectl exec deploy/coppice-console -- coppice run list

@@ -43,7 +43,12 @@ metadata:
     {{- if $sharesClaim }}
     app.kubernetes.io/part-of: {{ include "coppice.name" .root }}-trial
     {{- end }}
-  {{- with $all.podAnnotations }}
+  {{- $annotations := deepCopy ($all.podAnnotations | default dict) }}
+  {{- if or (not $all.kafka.bootstrap) (and (eq .name "page") (not $all.page.token)) }}
+    {{- /* Programs read the keys only at their start, so new keys must replace their pods. */}}
+    {{- $_ := set $annotations "checksum/keys" (include "coppice.keys" .root | sha256sum) }}
+  {{- end }}
+  {{- with $annotations }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
@@ -80,7 +85,7 @@ spec:
 
 {{/* The volume with a part's client properties, if it has any. */}}
 {{- define "coppice.client" -}}
-{{- with .values.clientProperties | default .root.Values.kafka.clientProperties -}}
+{{- with include "coppice.clientSecret" . -}}
 - {name: client-{{ $.name }}, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
 {{- end }}
 {{- end }}
@@ -88,7 +93,7 @@ spec:
 {{/* A container without its command. It ends with its list of mounts. */}}
 {{- define "coppice.container" -}}
 {{- $all := .root.Values -}}
-{{- $client := .values.clientProperties | default $all.kafka.clientProperties -}}
+{{- $client := include "coppice.clientSecret" . -}}
 {{- $env := dict "COPPICE_BOOTSTRAP" (include "coppice.bootstrap" .root) "COPPICE_REGISTRY" (include "coppice.registry" .root) "COPPICE_TOPIC_PREFIX" $all.kafka.topicPrefix -}}
 {{- if $client }}{{ $_ := set $env "COPPICE_COMMAND_CONFIG" "/etc/coppice/client/client.properties" }}{{ end -}}
 image: {{ print $all.image.repository ":" ($all.image.tag | default .root.Chart.AppVersion) | quote }}

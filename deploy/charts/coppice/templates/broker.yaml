@@ -15,7 +15,7 @@ spec:
       containers:
         - name: broker
           # In a subdirectory, because Kafka refuses a volume's lost+found.
-          args: [broker, --name, {{ $name }}.{{ .Release.Namespace }}.svc, --dir, /var/lib/coppice/data/log]
+          args: [broker, --name, {{ $name }}.{{ .Release.Namespace }}.svc, --dir, /var/lib/coppice/data/log, --key, /etc/coppice/client/owner.pem]
           {{- include "coppice.probes" (dict "alive" "tcpSocket: {port: 9092}") | nindent 10 }}
           {{- include "coppice.container" $part | nindent 10 }}
             - {name: data, mountPath: /var/lib/coppice/data}
@@ -26,4 +26,17 @@ spec:
 # It has an address of its own, so clients need no new look-up after a restart.
 {{ include "coppice.service" $part }}
   publishNotReadyAddresses: true
+{{- if .Values.relay.host }}
+---
+# The key protects the log on every cluster. Where policies are enforced, other pods cannot even connect.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {{- include "coppice.metadata" $part | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: coppice, app.kubernetes.io/instance: {{ .Release.Name }}}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: In, values: [broker, registry]}]
+  ingress:
+    - from: [{podSelector: {matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}}}}]
+{{- end }}
 {{- end }}

@@ -12,7 +12,7 @@
 {{- end }}
 {{- range list "kafka" "aggregator" "pruningService" "relay" "page" "console" }}
   {{- if and (get $.Values .).clientProperties (not $.Values.kafka.bootstrap) }}
-    {{- fail (printf "%s.clientProperties needs kafka.bootstrap: the broker of the chart has no TLS and no passwords." .) }}
+    {{- fail (printf "%s.clientProperties needs kafka.bootstrap: the broker of the chart has its own key." .) }}
   {{- end }}
 {{- end }}
 {{- with .Values.relay.host }}
