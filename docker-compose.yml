@@ -86,4 +86,5 @@ services:
 
 volumes:
   kafka:
+  keys: # empty until deploy/docker/relay.yml protects the log
   slots:

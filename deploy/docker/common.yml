@@ -46,6 +46,8 @@ services:
   broker:
     <<: *service
     image: apache/kafka:4.3.1
+    # Not the image's 1000:1000. The local account with both these ids could read the container's files in /proc.
+    user: "1000:10001"
     command: [/etc/coppice/start-broker]
     environment:
       # A single one of these variables replaces all settings of the image, so this is the full
@@ -92,7 +94,7 @@ services:
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 1000
     networks:
       default: {aliases: [brokers]} # resolves to every broker that is running
-    volumes: ["./start-broker:/etc/coppice/start-broker:ro"]
+    volumes: ["./start-broker:/etc/coppice/start-broker:ro", "keys:/var/lib/coppice/keys:ro"]
     tmpfs:
       - /tmp:exec,size=64m,mode=1777
       # The image writes its settings here.
@@ -110,6 +112,7 @@ services:
   apicurio:
     <<: *service
     image: apicurio/apicurio-registry:3.3.3
+    user: "10001:0" # not the id of a local account, as for the broker
     environment:
       APICURIO_STORAGE_KIND: kafkasql
       APICURIO_KAFKASQL_BOOTSTRAP_SERVERS: kafka:19092
@@ -175,6 +178,20 @@ services:
     healthcheck:
       <<: *health
       test: [CMD, bash, -c, *answers, "8085", /]
+
+  # Adds to serves-page: a new token at each start. /tmp/page.txt has the address with it.
+  needs-token:
+    entrypoint:
+      - bash
+      - -c
+      - >-
+        cat /proc/sys/kernel/random/uuid > /tmp/token &&
+        echo "http://localhost:${COPPICE_PAGE_PORT:-8085}/?token=$$(< /tmp/token)" > /tmp/page.txt &&
+        exec coppice "$$@"
+      - coppice
+    command: [page, --listen, 0.0.0.0, --token-file, /tmp/token]
+    healthcheck:
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/8085"]
 
   serves-partners:
     <<: *program

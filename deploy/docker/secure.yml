@@ -97,6 +97,7 @@ services:
       - ./deploy/docker/secrets/relay/client.properties:/etc/coppice/client.properties:ro
 
   page:
+    extends: {file: deploy/docker/common.yml, service: needs-token}
     depends_on: *users
     environment:
       COPPICE_COMMAND_CONFIG: /etc/coppice/client.properties

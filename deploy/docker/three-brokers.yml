@@ -35,6 +35,8 @@ services:
       KAFKA_ADVERTISED_LISTENERS: CLIENTS://kafka-2:19092,HOST://127.0.0.1:${COPPICE_KAFKA_2_PORT:-9192}
     ports: ["127.0.0.1:${COPPICE_KAFKA_2_PORT:-9192}:9092"]
     volumes: ["kafka-2:/var/lib/kafka/data"]
+    depends_on: &first
+      kafka: {condition: service_started} # by then, relay.yml has created its key
 
   kafka-3:
     extends: {file: deploy/docker/common.yml, service: broker}
@@ -44,6 +46,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: CLIENTS://kafka-3:19092,HOST://127.0.0.1:${COPPICE_KAFKA_3_PORT:-9292}
     ports: ["127.0.0.1:${COPPICE_KAFKA_3_PORT:-9292}:9092"]
     volumes: ["kafka-3:/var/lib/kafka/data"]
+    depends_on: *first
 
   registry:
     <<: *clients
