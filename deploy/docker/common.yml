@@ -168,7 +168,7 @@ services:
     environment:
       <<: *settings
       PAGE_PORT: ${COPPICE_PAGE_PORT:-8085}
-    volumes: ["./show-run:/etc/coppice/show-run:ro"]
+    volumes: ["./show-run:/etc/coppice/show-run:ro", "keys:/var/lib/coppice/keys:ro"]
     mem_limit: 512m
 
   serves-page:
