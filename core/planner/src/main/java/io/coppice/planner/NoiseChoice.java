@@ -67,7 +67,8 @@ public record NoiseChoice(Map<String, NoiseTerms> partners, int keepers, Facts.R
     if (!draft.is(PRIVACY, false)) {
       NoiseChoice choice = of(draft.facts(), CoalitionDefaults.keepers(draft).size());
       choice.applyTo(draft);
-      if (!choice.names(terms -> terms.need() == Need.UNANSWERED).isEmpty()) {
+      if (!draft.given().has(EPSILON)
+          && !choice.names(terms -> terms.need() == Need.UNANSWERED).isEmpty()) {
         OpenQuestions.check(draft); // all else depends on that answer
       }
       choice.checkOwnLoops(draft);

@@ -145,8 +145,7 @@ class ProtectedClusterTest {
       write(new HashMap<>(client), "a sum");
     }
 
-    Coalition keys = new Coalition(directory, URI.create("https://localhost"));
-    Path key = keys.readerKey(); // any subject will do
+    Path key = ClusterSecrets.key(directory, "reader"); // any subject will do
     client.putAll(new ClusterSecrets(key, "").kafkaProperties());
     try (EmbeddedBroker broker = EmbeddedBroker.start(log, name, Optional.of(key));
         var consumer =
@@ -160,7 +159,7 @@ class ProtectedClusterTest {
       assertClosed("bootstrap.servers", address);
       assertClosed("bootstrap.servers", broker.bootstrap());
       Map<String, Object> stranger = new HashMap<>(client);
-      stranger.put("ssl.keystore.location", keys.ownerKey().toString());
+      stranger.put("ssl.keystore.location", ClusterSecrets.key(directory, "owner").toString());
       assertThatThrownBy(() -> write(stranger, "junk"))
           .hasCauseInstanceOf(SslAuthenticationException.class);
     }

@@ -3,11 +3,11 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.coppice.testing.FreePorts;
 import io.coppice.console.CommandRun;
 import io.coppice.embedded.EmbeddedBroker;
 import io.coppice.schemas.ClientConfigFile;
 import io.coppice.system.Machine.Command;
+import io.coppice.testing.FreePorts;
 import io.coppice.testing.Repository;
 import java.io.IOException;
 import java.net.HttpURLConnection;
