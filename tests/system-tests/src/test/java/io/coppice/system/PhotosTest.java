@@ -36,7 +36,7 @@ class PhotosTest extends CoalitionStory {
   private final Random random = new Random(1);
 
   @Test
-  void plantRecognisesGlassThatOnlyOthersHaveSeen() throws IOException {
+  void plantRecognisesGlassThatOnlyOthersHaveSeen() throws Exception {
     startHost();
     operator.run("invite", "no-brown", "no-green", "no-blue");
     for (String unseen : KINDS) {
