@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import hashlib
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -78,9 +79,9 @@ def join(
         open_runs: Also takes part in runs that are not private. There, everybody can read your updates. Never use
             the same data in open and private runs, because that can expose the other partners, too.
         noise: Whether runs need differential privacy. Without it, sums can reveal samples. Later starts remember it,
-            but "optional" only for this kind of data. By default, you are asked.
+            but "optional" only for this script. By default, you are asked.
         one_per_person: Confirms that each sample is from a different person, or from nobody. Runs with differential
-            privacy need that. Later starts remember it for this kind of data. By default, you are asked.
+            privacy need that. Later starts remember it for this script. By default, you are asked.
         trust_operator: Lets the operator choose settings without asking you. Without noise, crafted ones can show
             whole samples. Later starts remember it, also those of 'coppice join'. By default, you are asked.
         max_epsilon: How much all runs with differential privacy together may reveal about one person; by default 8.
@@ -120,21 +121,18 @@ def join(
         return Bridge(trainer).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
             ownLoop=train is not None or client is not None, buffers=list(trainer.buffers),
-            kind=None if data is None else _kind_of(data), tooFew=too_few, noise=noise,
+            identity=_identity(model, trainer), tooFew=too_few, noise=noise,
             onePerPerson=bool(one_per_person),
             trustOperator=None if trust_operator is None else str(bool(trust_operator)),
             keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
 
 
-def _kind_of(data: "Dataset[Any] | Table") -> str | None:
-    """Names the kind of data by the shape of an input, so that an answer about images covers no table."""
-    if isinstance(data, Table):
-        return "TABLE"
-    sample = data[0]
-    inputs = sample[0] if isinstance(sample, (tuple, list)) and sample else sample
-    axes = len(getattr(inputs, "shape", ()))
-    return (None, "UNNAMED_ROWS", "SIGNALS", "IMAGES")[min(axes, 3)]
+def _identity(model: "torch.nn.Module | None", trainer: Trainer) -> str:
+    """Tells scripts apart by their file's name and their network, so that an answer about one covers no other."""
+    weights = getattr(trainer, "example", ()) if model is None else model.parameters()
+    name = os.path.basename(next(iter(sys.argv), ""))
+    return hashlib.sha256(repr((name, [list(tensor.shape) for tensor in weights])).encode()).hexdigest()
 
 
 def simulate(

@@ -214,6 +214,12 @@ public final class ConsentPolicy {
     ConsentDecision decision =
         decide(
             run, new RunFacts.Data(start, schema, statistics, ended, areNew, cohortNumber, today));
+    if (decision instanceof ConsentDecision.Join && run.algorithm().trainsNetwork()) {
+      home()
+          .filter(PartnerHome::hasLostTrust)
+          .filter(_ -> !before.runs().allows(run) && !decision.state().budget().hasSpent(run))
+          .ifPresent(PartnerHome::noteTrustSettled); // a new run has needed no trust
+    }
     PreprocessingConsent after = decision.state().preprocessing();
     if (schema.isPresent() && after.allows(run) && !before.preprocessing().allows(run)) {
       boolean isDerived = statistics.filter(source -> after.follows(run, source)).isPresent();
@@ -475,7 +481,9 @@ public final class ConsentPolicy {
       if (earlier == null || !links.holds(log, oldest, earlier)) {
         return RunFacts.Ancestry.UNVERIFIED;
       }
-      if (budget.hasSpent(earlier) || state.runs().allows(earlier)) {
+      // Trust in the operator, which may have ended since, can have let an unusual network through.
+      boolean wasUsual = budget.hasSpent(earlier) && TimingRisks.settings(earlier, false).isEmpty();
+      if (wasUsual || state.runs().allows(earlier)) {
         return RunFacts.Ancestry.AGREED;
       }
       if (!earlier.members().stream().allMatch(state::knows)

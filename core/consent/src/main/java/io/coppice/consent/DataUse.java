@@ -7,10 +7,10 @@ import java.util.Optional;
  * The data that a partner trains on, as far as its owner's answers depend on them. An answer holds
  * only for an equal use.
  *
- * @param kind empty if the owner's own code does not show it
- * @param table identifies a table across its exports; empty for other data
+ * @param files the kind of the owner's files; empty if its own code reads the samples
+ * @param identity identifies a table across its exports, or a script; empty for anything else
  */
-public record DataUse(Reader reader, Optional<DataKind> kind, String table) {
+public record DataUse(Reader reader, Optional<DataKind> files, String identity) {
 
   /** Whose code reads the samples. */
   public enum Reader {
@@ -21,12 +21,7 @@ public record DataUse(Reader reader, Optional<DataKind> kind, String table) {
     OWN_LOOP
   }
 
-  public static DataUse ofTrainer(boolean hasOwnLoop, Optional<DataKind> kind) {
-    return new DataUse(hasOwnLoop ? Reader.OWN_LOOP : Reader.TRAINER, kind, "");
-  }
-
-  /** The kind of the owner's files; empty if its own code reads the samples. */
-  public Optional<DataKind> files() {
-    return kind.filter(_ -> reader == Reader.COPPICE);
+  public static DataUse ofTrainer(boolean hasOwnLoop, String identity) {
+    return new DataUse(hasOwnLoop ? Reader.OWN_LOOP : Reader.TRAINER, Optional.empty(), identity);
   }
 }

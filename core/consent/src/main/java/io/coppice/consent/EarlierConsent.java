@@ -76,14 +76,11 @@ public record EarlierConsent(PartnerHome home) {
    *
    * @return whether an earlier version has used such data
    */
-  boolean passOn(DataUse use) {
+  boolean passOn(DataUse use, boolean isOtherTable) {
     boolean isFirst = !home.hasConsented();
     boolean isSame = !isFirst && use.files().equals(home.dataKind());
-    // A script was never asked, so a no may be about files that came before it.
-    boolean hasChosen =
-        use.files().isPresent()
-            || home.agreedKind().isEmpty()
-            || home.limit().filter(limit -> !limit.isFinite()).isPresent();
+    // Images and scripts were never asked about, so a no may be about data that came before them.
+    boolean hasChosen = !isOtherTable && use.files().equals(home.agreedKind());
     DataAnswers answers = new DataAnswers(home);
     if (home.storedNoise().equals(Optional.of(Need.OPTIONAL))
         && ((isSame && hasChosen) || (isFirst && home.dataKind().isEmpty()))) {

@@ -228,6 +228,7 @@ public final class LocalDataSource implements PartnerData {
   private static Dataset read(PartnerHome home, Path path, Notifier say) {
     Optional<Diagnostic> ifLarge = Datasets.progress(path);
     ifLarge.ifPresent(say);
+    boolean hadSchema = Files.exists(home.file(PartnerFiles.SCHEMA));
     Dataset data = new SchemaStore(home).read(path);
     // Free the parser's large arrays now, because the JVM would otherwise grow the heap.
     ifLarge.ifPresent(_ -> System.gc());
@@ -240,7 +241,8 @@ public final class LocalDataSource implements PartnerData {
               + " sum could show them.%s",
           path, usable.people(), MIN, usable.aboutPeople());
     }
-    home.noteData(data);
+    boolean isSamePath = home.data().equals(Optional.of(path.toAbsolutePath().normalize()));
+    home.noteData(data, isSamePath && (hadSchema || TableSamples.of(data).isEmpty()));
     Dataset chosen = new DifferencingGuard(home, data).choose(usable);
     String columns =
         data.kind().hasColumnNames() ? " with " + Figures.count(data.channels(), "column") : "";

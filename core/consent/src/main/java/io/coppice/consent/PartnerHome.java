@@ -394,6 +394,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
     writeJson(PartnerFiles.NOISE, new Noise(isRequired ? Need.REQUIRED : Need.OPTIONAL));
     if (isRequired) {
       answers.revoke(DataAnswers.Permission.NO_NOISE);
+      answers.revoke(DataAnswers.Permission.OWN_LOOP);
     }
   }
 
@@ -447,9 +448,9 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
    * Opens the questions that newly read data raise. Call it before any run can use them. The
    * questions are stored, so that the owner can answer from a process that reads no data.
    */
-  void noteData(Dataset data) {
+  void noteData(Dataset data, boolean isExport) {
     noteClaim(data.grouping().noPeopleClaim());
-    new DataAnswers(this).note(data);
+    new DataAnswers(this).note(data, isExport);
     if (!dataKind().equals(Optional.of(data.kind()))) {
       writeJson(PartnerFiles.DATA_KIND, new Kind(Optional.of(data.kind())));
     }
@@ -458,7 +459,7 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   /** Like {@link #noteData}, for a partner whose owner's code reads the data. */
   public void noteTrainer(DataUse use) {
     noteClaim(Optional.empty());
-    new DataAnswers(this).note(use, false);
+    new DataAnswers(this).note(use, false, false);
     delete(PartnerFiles.DATA_KIND);
   }
 
@@ -551,18 +552,14 @@ public record PartnerHome(String partner, Path directory, Path keyFile) {
   }
 
   /**
-   * Stores the limit for epsilon. {@code always} also makes differential privacy required. {@code
-   * none} alone makes it optional for the present data, because it guarantees nothing without a
-   * limit.
+   * Stores the limit for epsilon. {@code always} also makes differential privacy required.
    *
    * @throws IllegalArgumentException if this is not a valid limit
    */
   public void rememberLimit(String text) {
     PrivacyBudget.Limit limit = PrivacyBudget.Limit.parse(text);
-    if (limit.always() || !limit.isFinite()) {
-      rememberNoise(limit.always());
-    } else if (noise() == Need.REQUIRED) {
-      // store it separately, because the old limit's "always" is overwritten below
+    // Store a demand separately, because an old limit's "always" is overwritten below.
+    if (limit.always() || noise() == Need.REQUIRED) {
       rememberNoise(true);
     }
     write(PartnerFiles.MAX_EPSILON, (text.isBlank() ? NoiseTerms.DEFAULT_LIMIT : text) + "\n");

@@ -27,6 +27,7 @@ record SchemaStore(PartnerHome home) {
    */
   Dataset read(Path path) {
     Optional<AgreedSchema> before = home.hasConsented() ? stored() : Optional.empty();
+    before.ifPresent(new DataAnswers(home)::adopt);
     boolean marksAdded = !ConsentStore.preprocessing(home).isFirstOpen();
     Dataset data = Datasets.openAs(path, before);
     Optional<AgreedSchema> found = AgreedSchema.of(data, marksAdded);

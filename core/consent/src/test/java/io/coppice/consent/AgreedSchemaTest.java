@@ -98,6 +98,7 @@ class AgreedSchemaTest {
   private LocalDataSource agree(String name, List<String> lines) throws IOException {
     clinic = new Clinic(directory, "");
     clinic.home.rememberLimit("none");
+    clinic.home.rememberNoise(false);
     file = directory.resolve(name);
     LocalDataSource data = restartWith(lines);
     spec = data.newest().spec();
@@ -357,6 +358,7 @@ class AgreedSchemaTest {
     lines.set(0, lines.getFirst().replace("label", "outcome"));
     clinic = new Clinic(directory, "");
     clinic.home.rememberLimit("none");
+    clinic.home.rememberNoise(false);
     file = directory.resolve("a.csv");
     LocalDataSource data = restartWith(lines);
     clinic.home.remember(PartnerFiles.CONSENT, true);

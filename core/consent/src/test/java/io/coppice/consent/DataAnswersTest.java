@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -24,8 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** An answer about noise or people holds only for the data for which it was given. */
 class DataAnswersTest {
 
-  private static final DataUse SCRIPT = DataUse.ofTrainer(false, Optional.of(DataKind.IMAGES));
-  private static final DataUse LOOP = DataUse.ofTrainer(true, Optional.of(DataKind.IMAGES));
+  private static final DataUse SCRIPT = DataUse.ofTrainer(false, "digits");
+  private static final DataUse LOOP = DataUse.ofTrainer(true, "digits");
 
   @TempDir private Path directory;
   private PartnerHome home;
@@ -50,10 +49,18 @@ class DataAnswersTest {
     Path table =
         Files.write(directory.resolve("t.csv"), Stream.concat(Stream.of(header), rows).toList());
     var _ = new LocalDataSource(home, table, _ -> {});
+    home.remember(table);
   }
 
   private void readImages(IntFunction<String> names) throws IOException {
-    Path folder = Files.createTempDirectory(directory, "images");
+    readImages("images", names);
+  }
+
+  private void readImages(String name, IntFunction<String> names) throws IOException {
+    Path folder = directory.resolve(name);
+    if (Files.exists(folder)) {
+      Files.move(folder, Files.createTempDirectory(directory, "earlier").resolve(name));
+    }
     for (int i = 0; i < 120; i++) {
       BufferedImage image = new BufferedImage(8, 8, BufferedImage.TYPE_INT_RGB);
       image.setRGB(i % 8, i / 8 % 8, 0x010101 * (100 + i));
@@ -61,6 +68,7 @@ class DataAnswersTest {
       ImageIO.write(image, "png", file.resolve(names.apply(i) + ".png").toFile());
     }
     var _ = new LocalDataSource(home, folder, _ -> {});
+    home.remember(folder);
   }
 
   @Test
@@ -80,11 +88,11 @@ class DataAnswersTest {
   }
 
   @Test
-  void soDoesANoThatComesFromTheLimit() {
+  void soDoesANoAboutAScript() {
     home.noteTrainer(SCRIPT);
-    home.rememberLimit("none");
+    home.rememberNoise(false);
     assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
-    home.noteTrainer(DataUse.ofTrainer(false, Optional.of(DataKind.UNNAMED_ROWS)));
+    home.noteTrainer(DataUse.ofTrainer(false, "patients"));
     assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
   }
 
@@ -93,12 +101,13 @@ class DataAnswersTest {
     home.noteTrainer(SCRIPT);
     home.rememberNoise(false);
     readTable("zper,age,label", "");
-    home.rememberNoise(true);
     answers.allow(Permission.OWN_LOOP, LOOP);
+    home.rememberNoise(true);
     home.noteTrainer(LOOP);
     assertThat(home.noise()).isEqualTo(Need.REQUIRED);
 
     home.rememberNoise(false);
+    assertThat(answers.allows(Permission.OWN_LOOP, LOOP)).isFalse();
     home.noteTrainer(SCRIPT);
     assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
   }
@@ -164,6 +173,27 @@ class DataAnswersTest {
     assertThat(answers.lacksPeople()).isFalse();
     readImages(i -> "P%03d_1".formatted(i));
     assertThat(answers.lacksPeople()).isFalse();
+
+    readImages("others", i -> "image" + i);
+    assertThat(answers.lacksPeople()).isTrue();
+  }
+
+  @Test
+  void aColumnThatNamesFewPeopleGroupsTooLittle() throws IOException {
+    readTable(
+        "patient,age,label",
+        "together: patient",
+        i -> (i < 100 ? "P" + i / 4 : "") + "," + i * 37 % 101 + ".5");
+    assertThat(answers.lacksPeople()).isTrue();
+  }
+
+  @Test
+  void withoutItsAgreedSchemaATableWithManyMoreColumnsIsAnotherOne() throws IOException {
+    readTable("zper,age,label", "");
+    home.rememberNoise(false);
+    Files.delete(home.file(PartnerFiles.SCHEMA));
+    readTable("zper,age,a,b,c,d,label", "");
+    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
   }
 
   @Test

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A partner upgrades from a version that asked less, and whose scripts trusted the operator. */
 class EarlierConsentTest {
 
-  private static final DataUse SCRIPT = DataUse.ofTrainer(false, Optional.empty());
+  private static final DataUse SCRIPT = DataUse.ofTrainer(false, "");
   private static final RunFacts UPDATE = new RunFacts.Update(1, Map.of());
 
   private Clinic clinic;
@@ -44,7 +44,8 @@ class EarlierConsentTest {
 
   /** Removes the files that the earlier version lacks, and these. */
   private void upgradeWithout(String... others) throws IOException {
-    for (String name : List.of(PartnerFiles.DATA_USE, PartnerFiles.DATA_ANSWERS)) {
+    for (String name :
+        List.of(PartnerFiles.DATA_USE, PartnerFiles.DATA_ANSWERS, PartnerFiles.TABLE_TITLES)) {
       Files.deleteIfExists(home.file(name));
     }
     for (String name : others) {
@@ -110,7 +111,8 @@ class EarlierConsentTest {
   }
 
   @Test
-  void aNoStaysForTheDataThatWereInUse() throws IOException {
+  void aNoStaysForTheDataThatWereInUseEvenIfTheyHaveMoved() throws IOException {
+    home.remember(clinic.table.resolveSibling("elsewhere.csv"));
     upgradeWithout();
     var _ = clinic.data();
     assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
@@ -126,10 +128,20 @@ class EarlierConsentTest {
   }
 
   @Test
+  void norDoesItPassToAnotherTable() throws IOException {
+    upgradeWithout();
+    Files.writeString(
+        clinic.table,
+        Files.readString(clinic.table).replace("patient,lab,label", "patient,crp,class"));
+    var _ = clinic.data();
+    assertThat(home.noise()).isEqualTo(Need.UNANSWERED);
+  }
+
+  @Test
   void anAcceptedLoopIsNotAskedAgain() throws IOException {
     home.remember(PartnerFiles.OWN_LOOP, true);
     upgradeWithout(PartnerFiles.DATA_KIND, PartnerFiles.NOISE);
-    home.noteTrainer(DataUse.ofTrainer(true, Optional.empty()));
+    home.noteTrainer(DataUse.ofTrainer(true, ""));
     assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
   }
 

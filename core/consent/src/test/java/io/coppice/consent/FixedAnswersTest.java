@@ -48,6 +48,7 @@ class FixedAnswersTest {
     file = directory.resolve("fleet.json");
     home.rememberPartnerList(Optional.of(file));
     home.rememberLimit("none");
+    home.rememberNoise(false);
     home.remember(PartnerFiles.ANY_RECIPE, true);
     owner = new ConsentPolicy(home);
     assertThat(copy("a b c d", "b c", "")).isEmpty();

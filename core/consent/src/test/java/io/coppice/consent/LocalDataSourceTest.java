@@ -210,7 +210,7 @@ class LocalDataSourceTest {
     // Noise still protects whole machines, because one more row shifts all later windows.
     assertThat(data.newest().records().length).isEqualTo(machines);
 
-    home.noteTrainer(DataUse.ofTrainer(false, Optional.empty()));
+    home.noteTrainer(DataUse.ofTrainer(false, ""));
     assertThat(home.describesNoPeople()).isFalse();
   }
 

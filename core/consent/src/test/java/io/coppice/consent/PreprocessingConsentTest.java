@@ -294,6 +294,7 @@ class PreprocessingConsentTest {
   private Site counted(List<String> rows) throws IOException {
     Site data = partner("a", rows);
     home("a").rememberLimit("none");
+    home("a").rememberNoise(false);
     decide(data, statistics(), Optional.empty()).enforce();
     return data;
   }

@@ -54,9 +54,7 @@ record OpenQuestions(Map<String, NoiseTerms> partners) {
     if (draft.hasDifferentialPrivacy()) {
       open.about(PEOPLE, lacksPeople).ifPresent(lines::add);
     }
-    open.about(TRUST, terms -> terms.remarks().contains(Remark.TRUST_ENDED))
-        .filter(_ -> stops || !draft.hasDifferentialPrivacy())
-        .ifPresent(lines::add);
+    open.about(TRUST, terms -> terms.remarks().contains(Remark.TRUST_ENDED)).ifPresent(lines::add);
     if (stops) {
       lines.add("No training was started. Repeat this command when they have answered, or train:");
       lines.add(NoiseChoice.withoutNoise(draft.facts().request()));

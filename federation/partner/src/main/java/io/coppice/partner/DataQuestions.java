@@ -8,6 +8,7 @@ import io.coppice.consent.DataUse;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataKind;
 import io.coppice.data.NoPeopleClaim;
+import io.coppice.protocol.Role;
 import io.coppice.protocol.relay.NoiseTerms;
 import java.util.HashSet;
 import java.util.List;
@@ -60,15 +61,27 @@ final class DataQuestions {
     home.confirmNoPeople(claim, false);
   }
 
-  /** Stores the owner's word that each of the present samples is from a different person. */
-  void confirmOnePerPerson() {
-    answers
-        .use()
-        .ifPresentOrElse(
-            use -> answers.allow(Permission.ONE_PER_PERSON, use),
-            () ->
-                say.accept(
-                    "--one-per-person is not stored, because this version has not read your data yet. Start the partner again with it."));
+  /**
+   * Stores an option's permission for the present data, or says why not. Returns whether it did.
+   */
+  boolean allow(Permission permission, String option, AdvanceAnswers.Occasion occasion) {
+    DataUse use = answers.use().orElse(null);
+    if (use == null || occasion == AdvanceAnswers.Occasion.START_WITHOUT_DATA) {
+      if (Role.PARTNER.includes(home.partner())) {
+        say.accept(
+            "%s is not applied, because your data have not been read. Earlier answers stay."
+                .formatted(option));
+      }
+      return false;
+    }
+    if (occasion == AdvanceAnswers.Occasion.ANSWER) {
+      answers.allow(permission, use);
+    } else if (!answers.allowByOption(permission, use)) {
+      say.accept(
+          "%s has answered for other data at this path, so it does not count for these. To apply it, run 'coppice join %1$s' while this partner runs."
+              .formatted(option));
+    }
+    return answers.allows(permission, use);
   }
 
   /**

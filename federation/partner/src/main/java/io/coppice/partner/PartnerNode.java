@@ -21,9 +21,10 @@ import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
+import io.coppice.partner.AdvanceAnswers.Occasion;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.SuspectModels;
-import io.coppice.partner.trainer.ShapedTrainer;
+import io.coppice.partner.trainer.NamedTrainer;
 import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
@@ -323,8 +324,7 @@ public final class PartnerNode implements AutoCloseable {
       return trainer.map(
           own ->
               DataUse.ofTrainer(
-                  own.hasOwnLoop(),
-                  own instanceof ShapedTrainer shaped ? shaped.kind() : Optional.empty()));
+                  own.hasOwnLoop(), own instanceof NamedTrainer named ? named.identity() : ""));
     }
 
     private boolean isKeeperOnly() {
@@ -370,7 +370,7 @@ public final class PartnerNode implements AutoCloseable {
         EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
         OwnerMessages owner = new OwnerMessages(home, listener);
         DataQuestions aboutData = new DataQuestions(home, approver, owner::mention);
-        answers.rememberForData(home, aboutData);
+        answers.rememberForData(home, aboutData, Occasion.ANSWER);
         boolean wasOpen = aboutData.ask();
         return new Questions(home, log, approver, owner, aboutData)
                 .askAbout(TrainingPlans.joinable(log))
@@ -439,7 +439,9 @@ public final class PartnerNode implements AutoCloseable {
         rememberAnswers();
         LocalSetup setup = prepare();
         DataQuestions aboutData = new DataQuestions(home, approver, setup.owner()::mention);
-        answers.rememberForData(home, aboutData);
+        boolean isUnread = setup.data().filter(source -> source.usable().isEmpty()).isPresent();
+        answers.rememberForData(
+            home, aboutData, isUnread ? Occasion.START_WITHOUT_DATA : Occasion.START);
         trainerUse()
             .filter(use -> use.reader() == DataUse.Reader.OWN_LOOP)
             .ifPresent(aboutData::askAboutOwnLoop);

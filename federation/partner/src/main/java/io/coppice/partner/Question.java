@@ -170,7 +170,7 @@ public sealed interface Question {
 
   /**
    * Does the owner give up the protections that need Coppice's own training loop? A yes waives
-   * differential privacy, but only for this loop and its kind of data.
+   * differential privacy, but only for this script.
    */
   record OwnLoop() implements Question {}
 

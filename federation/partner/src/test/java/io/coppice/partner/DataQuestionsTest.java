@@ -7,6 +7,7 @@ import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.PartnerHome;
 import io.coppice.data.DataKind;
 import io.coppice.data.NoPeopleClaim;
+import io.coppice.partner.AdvanceAnswers.Occasion;
 import io.coppice.protocol.relay.NoiseTerms.Need;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,6 +51,7 @@ class DataQuestionsTest {
     Path table =
         Files.write(directory.resolve("t.csv"), Stream.concat(Stream.of(header), rows).toList());
     var _ = new LocalDataSource(home, table, _ -> {});
+    home.remember(table);
   }
 
   /** Returns the questions of one start. After the given answers, nobody answers. */
@@ -179,12 +181,46 @@ class DataQuestionsTest {
     assertThat(ask()).isEmpty();
   }
 
+  private void giveOptions(Occasion occasion) {
+    AdvanceAnswers options = new AdvanceAnswers();
+    options.maxEpsilon = Optional.of("none");
+    options.confirmsOnePerPerson = true;
+    options.rememberForData(home, new DataQuestions(home, Approver.NOBODY, said::add), occasion);
+  }
+
   @Test
-  void anOwnLoopGetsOneQuestionForEachKindOfData() {
+  void optionsInAServicesCommandAnswerOnlyForItsFirstData() throws IOException {
+    for (int start = 0; start < 2; start++) {
+      read("");
+      giveOptions(Occasion.START);
+      assertThat(home.noise()).isEqualTo(Need.OPTIONAL);
+    }
+    assertThat(said).isEmpty();
+
+    read("", "age,crp,label");
+    giveOptions(Occasion.START);
+    assertThat(said).hasSize(2).allMatch(line -> line.contains("other data at this path"));
+    assertThat(ask()).hasSize(2);
+
+    giveOptions(Occasion.ANSWER);
+    assertThat(ask()).isEmpty();
+  }
+
+  @Test
+  void optionsOfAStartThatReadsNothingDoNotAnswerForEarlierData() throws IOException {
+    read("");
+    home.rememberNoise(true);
+    giveOptions(Occasion.START_WITHOUT_DATA);
+    assertThat(home.noise()).isEqualTo(Need.REQUIRED);
+    assertThat(ask()).containsExactly(PEOPLE);
+  }
+
+  @Test
+  void anOwnLoopGetsOneQuestionForEachScript() {
     List<Question> asked = new ArrayList<>();
     var questions = new DataQuestions(home, one -> Optional.of(asked.add(one)), _ -> {});
-    for (DataKind kind : List.of(DataKind.IMAGES, DataKind.IMAGES, DataKind.TABLE)) {
-      DataUse loop = DataUse.ofTrainer(true, Optional.of(kind));
+    for (String script : List.of("photos", "photos", "patients")) {
+      DataUse loop = DataUse.ofTrainer(true, script);
       home.noteTrainer(loop);
       questions.askAboutOwnLoop(loop);
       questions.ask();
