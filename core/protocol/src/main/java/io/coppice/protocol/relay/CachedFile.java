@@ -6,7 +6,6 @@ import io.coppice.schemas.Digests;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
-import java.net.ProxySelector;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -118,7 +117,7 @@ public record CachedFile(URI address, String sha256, Map<String, String> environ
             .followRedirects(HttpClient.Redirect.NORMAL)
             .sslContext(TrustedAuthorities.with(Optional.empty()));
     HttpRequest.Builder request = HttpRequest.newBuilder(address).timeout(FIRST_BYTE);
-    proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
+    proxy.ifPresent(way -> builder.proxy(way.selector()));
     proxy
         .flatMap(Proxy::credentials)
         .ifPresent(login -> request.header("Proxy-Authorization", login));

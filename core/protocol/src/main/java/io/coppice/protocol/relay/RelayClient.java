@@ -7,7 +7,6 @@ import io.coppice.schemas.Signatures;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.ProxySelector;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -150,7 +149,7 @@ public final class RelayClient {
     this.say = say;
     this.membership = membership;
     this.proxy = Proxy.of(membership.proxy(), System.getenv(), membership.uri().getHost());
-    proxy.ifPresent(way -> builder.proxy(ProxySelector.of(way.address())));
+    proxy.ifPresent(way -> builder.proxy(way.selector()));
     try {
       builder.sslContext(TrustedAuthorities.with(membership.certificate()));
     } catch (GeneralSecurityException | IOException | IllegalArgumentException e) {

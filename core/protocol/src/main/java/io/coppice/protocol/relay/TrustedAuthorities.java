@@ -14,8 +14,12 @@ import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
@@ -34,7 +38,9 @@ final class TrustedAuthorities {
   private static final List<Path> SYSTEM =
       List.of(
           Path.of("/etc/ssl/certs/ca-certificates.crt"), // Debian, Alpine
-          Path.of("/etc/pki/tls/certs/ca-bundle.crt"), // Red Hat
+          Path.of("/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"), // Fedora, Red Hat
+          Path.of("/etc/pki/tls/certs/ca-bundle.crt"), // older Red Hat
+          Path.of("/etc/ssl/ca-bundle.pem"), // SUSE
           Path.of("/etc/ssl/cert.pem")); // macOS
 
   /** This machine's root certificates. There are hundreds, so a process reads them once. */
@@ -67,11 +73,43 @@ final class TrustedAuthorities {
   private static synchronized List<Certificate> installed(CertificateFactory factory)
       throws GeneralSecurityException {
     if (installed.isEmpty()) {
-      List<Certificate> found = new ArrayList<>(javas());
-      SYSTEM.stream().filter(Files::isReadable).forEach(b -> found.addAll(read(b, factory)));
-      installed = List.copyOf(found);
+      installed = find(factory, System.getenv());
     }
     return installed;
+  }
+
+  /**
+   * @param environment may name a further file in {@code SSL_CERT_FILE}, as for OpenSSL
+   */
+  static List<Certificate> find(CertificateFactory factory, Map<String, String> environment)
+      throws GeneralSecurityException {
+    Set<Certificate> found = new LinkedHashSet<>(javas());
+    SYSTEM.stream().filter(Files::isReadable).forEach(b -> found.addAll(read(b, factory)));
+    String named = environment.getOrDefault("SSL_CERT_FILE", "");
+    if (!named.isEmpty()) {
+      found.addAll(read(Path.of(named), factory));
+    }
+    if (System.getProperty("os.name").startsWith("Mac")) {
+      found.addAll(keychain());
+    }
+    return List.copyOf(found);
+  }
+
+  /** The certificates that are marked as trusted in the keychains of macOS. */
+  private static List<Certificate> keychain() {
+    List<Certificate> trusted = new ArrayList<>();
+    try {
+      KeyStore keychain = KeyStore.getInstance("KeychainStore");
+      keychain.load(null, null);
+      for (String alias : Collections.list(keychain.aliases())) {
+        if (keychain.isCertificateEntry(alias)) {
+          trusted.add(keychain.getCertificate(alias));
+        }
+      }
+    } catch (IOException | GeneralSecurityException e) {
+      LOG.warn("the certificates in the keychain are not used: {}", e.getMessage());
+    }
+    return trusted;
   }
 
   private static Collection<? extends Certificate> read(Path bundle, CertificateFactory factory) {

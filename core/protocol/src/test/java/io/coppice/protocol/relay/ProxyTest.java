@@ -29,11 +29,35 @@ class ProxyTest {
     "http://proxy:8080, proxy:8080",
     "http://proxy.clinic.example, proxy.clinic.example:3128",
     "proxy:8080, proxy:8080",
+    "HTTP://web_proxy:8080, web_proxy:8080",
+    "http://CORP\\ann:p@ss@[::1]:8080, [::1]:8080",
     "http://user:secret@proxy:8080/, proxy:8080",
   })
   void readsAddresses(String url, String found) {
     assertThat(of("HTTPS_PROXY", url)).map(Proxy::toString).contains(found);
     assertThat(of("https_proxy", url)).map(Proxy::toString).contains(found);
+  }
+
+  @Test
+  void lowerCaseComesFirst() {
+    assertThat(of("HTTPS_PROXY", "upper", "https_proxy", "lower"))
+        .map(Proxy::host)
+        .contains("lower");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "10.1.2.3, 10.0.0.0/8, true",
+    "172.31.0.1, 172.16.0.0/12, true",
+    "172.32.0.1, 172.16.0.0/12, false",
+    "10.1.2.3, 10.0.0.0/33, false",
+    "[fd00::1], fc00::/7, true",
+    "[::1], 0:0:0:0:0:0:0:1, true",
+    "[::1], 0.0.0.0/0, false",
+  })
+  void exceptionsMayBeNetworks(String host, String network, boolean direct) {
+    assertThat(Proxy.url(Map.of("https_proxy", "proxy", "no_proxy", network), host).isEmpty())
+        .isEqualTo(direct);
   }
 
   @Test
@@ -52,6 +76,8 @@ class ProxyTest {
     "'localhost,.example.org', true",
     "*, true",
     "ample.org, false",
+    "EXAMPLE.ORG., true",
+    "10.0.0.0/8, false",
   })
   void exceptionsNeedNoProxy(String exceptions, boolean direct) {
     assertThat(of("HTTPS_PROXY", "http://proxy:8080", "NO_PROXY", exceptions).isEmpty())
@@ -59,7 +85,7 @@ class ProxyTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"socks5://proxy:1080", "http://", "http://user:se cret@proxy"})
+  @ValueSource(strings = {"socks5://a:b@proxy", "http://", "http://user:se cret@proxy", "a:70000"})
   void wrongAddressesAreNamedWithoutThePassword(String url) {
     assertThatThrownBy(() -> Proxy.of(Optional.of(url), Map.of(), "fl.example.org"))
         .isInstanceOf(UserError.class)
