@@ -7,6 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -70,15 +73,17 @@ public record BootService(String title, Path home, boolean isMac) {
         : "/etc/systemd/system/" + name() + ".service";
   }
 
-  /** The service's file. */
-  String text(List<String> arguments) {
+  /** The service's file. A service inherits no variables, so the file names those that matter. */
+  String text(List<String> arguments, Map<String, String> environment) {
     String user = System.getProperty("user.name");
     Stream<String> launcher =
         Stream.of(
             "/usr/bin/env",
             "JAVA_HOME=" + System.getProperty("java.home"),
             "LC_ALL=" + (isMac ? "en_US.UTF-8" : "C.UTF-8"),
-            "COPPICE_JAVA_OPTS=" + System.getenv().getOrDefault("COPPICE_JAVA_OPTS", ""),
+            "COPPICE_JAVA_OPTS=" + environment.getOrDefault("COPPICE_JAVA_OPTS", ""),
+            "COPPICE_CLASSPATH=" + absolute(environment.getOrDefault("COPPICE_CLASSPATH", "")),
+            "SSL_CERT_FILE=" + absolute(environment.getOrDefault("SSL_CERT_FILE", "")),
             System.getProperty("coppice.launcher", "coppice"));
     Stream<String> words = Stream.concat(launcher, arguments.stream());
     return isMac
@@ -91,13 +96,30 @@ public record BootService(String title, Path home, boolean isMac) {
             title, user, words.map(BootService::quoted).collect(Collectors.joining(" ")));
   }
 
-  private static String xml(String text) {
-    return "<string>" + text.replace("&", "&amp;").replace("<", "&lt;") + "</string>";
+  /** A service starts in another directory, so each path of a list must be absolute. */
+  private static String absolute(String paths) {
+    return Stream.of(paths.split(":"))
+        .filter(path -> !path.isEmpty())
+        .map(path -> Path.of(path).toAbsolutePath().toString())
+        .collect(Collectors.joining(":"));
   }
 
-  /** Quotes as systemd.service(5) says. */
+  private static String xml(String text) {
+    return "<string>" + escaped(text, "[&<>\\r]", "&#%d;") + "</string>";
+  }
+
+  /** Quotes as systemd.service(5) says. A line break would otherwise start another setting. */
   private static String quoted(String word) {
-    return '"' + word.replaceAll("[\\\\%$]", "$0$0").replace("\"", "\\\"") + '"';
+    String literal = word.replaceAll("[\\\\%$]", "$0$0").replace("\"", "\\\"");
+    return '"' + escaped(literal, "\\p{Cntrl}", "\\x%02x") + '"';
+  }
+
+  /** Replaces each character that matches by its code. */
+  private static String escaped(String text, String characters, String format) {
+    return Pattern.compile(characters)
+        .matcher(text)
+        .replaceAll(
+            found -> Matcher.quoteReplacement(format.formatted((int) found.group().charAt(0))));
   }
 
   /**
@@ -106,7 +128,8 @@ public record BootService(String title, Path home, boolean isMac) {
    * @param arguments those of {@code coppice}; all paths must be absolute
    */
   public String install(List<String> arguments) throws IOException, InterruptedException {
-    WholeFile.write(home.resolve("service"), file -> Files.writeString(file, text(arguments)));
+    String text = text(arguments, System.getenv());
+    WholeFile.write(home.resolve("service"), file -> Files.writeString(file, text));
     asRoot("install", "-m", "644", directory() + "/service", target());
     if (isMac) {
       asRoot("launchctl", "bootstrap", "system", target());

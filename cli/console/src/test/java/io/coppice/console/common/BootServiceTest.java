@@ -8,6 +8,7 @@ import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Tag;
@@ -17,13 +18,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class BootServiceTest {
 
-  private static final Path ODD = Path.of("/srv/R&D <1>/100% \"$HOME\"\\x");
+  private static final Path ODD = Path.of("/srv/R&D <1>]]>/100% \"$HOME\"\\x\r\nUser=root");
   private static final List<String> COMMAND = List.of("join", ODD + "/invitation", "--dir=" + ODD);
 
   @Test
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
-    String unit = new BootService("north", ODD, false).text(COMMAND);
-    assertThat(unit).contains("\"--dir=/srv/R&D <1>/100%% \\\"$$HOME\\\"\\\\x\"");
+    String unit = new BootService("north", ODD, false).text(COMMAND, Map.of());
+    assertThat(unit).contains("\"--dir=/srv/R&D <1>]]>/100%% \\\"$$HOME\\\"\\\\x\\x0d\\x0aUser=root\"");
     Tools.need(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd-analyze");
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
     Process check =
@@ -36,8 +37,17 @@ class BootServiceTest {
   }
 
   @Test
+  void theServiceGetsTheUsersJarsAndCertificates() {
+    Map<String, String> environment =
+        Map.of("COPPICE_CLASSPATH", "/opt/iam.jar:lib/*", "SSL_CERT_FILE", "/etc/own.pem");
+    assertThat(new BootService("host", ODD, false).text(COMMAND, environment))
+        .contains("COPPICE_CLASSPATH=/opt/iam.jar:" + Path.of("lib/*").toAbsolutePath())
+        .contains("SSL_CERT_FILE=/etc/own.pem");
+  }
+
+  @Test
   void aParserFindsTheCommandInThePropertyList() throws Exception {
-    byte[] list = new BootService("north", ODD, true).text(COMMAND).getBytes(UTF_8);
+    byte[] list = new BootService("north", ODD, true).text(COMMAND, Map.of()).getBytes(UTF_8);
     var words =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()
