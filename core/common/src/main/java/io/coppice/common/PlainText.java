@@ -6,6 +6,9 @@ import java.util.stream.Collectors;
 /** Text from outside, with control characters as text: {@code \u001b} instead of Escape. */
 public final class PlainText {
 
+  /** The zero-width non-joiner and joiner. Persian and emoji are spelt with them. */
+  private static final String JOINERS = "\u200c\u200d";
+
   private PlainText() {}
 
   /** The text in one line. It cannot control a terminal or look like more lines. */
@@ -19,7 +22,7 @@ public final class PlainText {
   }
 
   private static String of(String text, String allowed) {
-    IntPredicate isEscaped = c -> isControl(c) && allowed.indexOf(c) < 0;
+    IntPredicate isEscaped = c -> isControl(c) && allowed.indexOf(c) < 0 && JOINERS.indexOf(c) < 0;
     if (text.codePoints().noneMatch(isEscaped)) {
       return text;
     }

@@ -7,6 +7,12 @@ import org.junit.jupiter.api.Test;
 class PlainTextTest {
 
   @Test
+  void joinersAreSpelling() {
+    String persian = "\u0645\u06cc\u200c\u0631\u0648\u062f";
+    assertThat(PlainText.line(persian)).isEqualTo(persian);
+  }
+
+  @Test
   void escapesControlCharacters() {
     String text = "a\r\nb\t\u0007\u009b2J\u202e\u2028é漢😀\ud800";
     assertThat(PlainText.line(text))

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -33,6 +34,7 @@ final class PredictionWriter {
   private final boolean isJson;
 
   private final List<String> titles;
+  private final Set<String> known;
 
   /**
    * @param out the caller flushes and closes it
@@ -48,6 +50,7 @@ final class PredictionWriter {
     this.out = out;
     this.isJson = isJson;
     this.titles = titles;
+    this.known = Set.copyOf(titles);
     if (!isJson) {
       write(titles);
     }
@@ -131,7 +134,7 @@ final class PredictionWriter {
       return Optional.empty();
     }
     write(titles.stream().map(row::get).toList());
-    return row.keySet().stream().filter(title -> !titles.contains(title)).findFirst();
+    return row.keySet().stream().filter(title -> !known.contains(title)).findFirst();
   }
 
   static BigDecimal rounded(Double probability) {
