@@ -136,6 +136,43 @@ class PipePredictionTest {
     assertThat(pipe(table)).isEqualTo(ofFile.out().lines().toList());
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"\n", "\r\n"})
+  void quotedLineBreaksStayInTheirCell(String end) throws IOException {
+    String table =
+        """
+        "free
+        text";crp;oxygen;more
+        "one
+
+        ""two"";2;2;2
+        three";12;mask;"a
+        b"
+        5" tube;8;mask;
+        plain;12;mask;"a
+        b;c;d;e
+        f"
+        """
+            .replace("\n", end);
+    assertThat(pipe(table))
+        .isEqualTo(predict("a.csv", table).out().lines().toList())
+        .filteredOn(line -> line.contains("0.7311"))
+        .hasSize(3);
+  }
+
+  @Test
+  void aStrayQuotationMarkSpoilsOnlyItsLineAndHoldsNoAnswerBack() throws Exception {
+    Pipe pipe = Pipe.open();
+    var running = new FutureTask<>(() -> pipe(Channels.newInputStream(pipe.source()), true, false));
+    Thread.ofPlatform().daemon().start(running);
+    try (OutputStream in = Channels.newOutputStream(pipe.sink())) {
+      in.write("note,crp,oxygen\n\"cut off\nnext,12,mask\n".getBytes(UTF_8));
+      Await.until("it is answered", () -> out.toString().contains("0.7311"), out::toString);
+    }
+    running.get();
+    assertThat(out.toString()).hasLineCount(2).contains("\"row\":2,\"note\":\"next\"");
+  }
+
   @Test
   void aNumberWithTwoReadingsIsMarkedUntilTheDecimalMarkIsKnown() throws IOException {
     assertThat(pipe("crp;oxygen\n12,000;mask\n9,5;mask\n12,000;mask\n"))

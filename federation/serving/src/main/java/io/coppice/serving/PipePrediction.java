@@ -6,7 +6,6 @@ import io.coppice.data.table.prediction.Row;
 import io.coppice.data.table.prediction.RowWindows;
 import io.coppice.data.table.prediction.TextRecords;
 import io.coppice.serving.RecordPredictor.Answer;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.Writer;
@@ -17,10 +16,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
-/** Predicts each line of CSV or JSON from a pipe as soon as it arrives, in constant memory. */
+/** Predicts each CSV or JSON record from a pipe as soon as it arrives, in constant memory. */
 public final class PipePrediction {
-
-  private static final int MAX_BYTES = 1 << 20;
 
   /** After this many broken lines at the start, the input is taken to be in another format. */
   private static final int MAX_BROKEN = 100;
@@ -30,6 +27,7 @@ public final class PipePrediction {
   private final RecordPredictor predictor;
   private final TextRecords records;
   private final InputStream in;
+  private final PipeRecords lines;
 
   /**
    * @param in buffered, with support for marks
@@ -38,11 +36,12 @@ public final class PipePrediction {
     this.predictor = predictor;
     this.records = new TextRecords(predictor.reader);
     this.in = in;
+    this.lines = new PipeRecords(in, records);
   }
 
   /** Whether the input must be read as a whole: a JSON list, indented JSON, or UTF-16. */
   public boolean isDocument() throws IOException {
-    in.mark(MAX_BYTES);
+    in.mark(PipeRecords.MAX_BYTES);
     int first = in.read();
     boolean isDocument = first == 0xff || first == 0xfe;
     if (first == '[' || first == '{') {
@@ -63,7 +62,7 @@ public final class PipePrediction {
     }
     long good = 0;
     long bad = 0;
-    for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = nextLine()) != null; ) {
+    for (byte[] line; (good > 0 || bad < MAX_BROKEN) && (line = lines.next()) != null; ) {
       try {
         Optional<Map<String, Object>> record = records.parse(line);
         if (record.isPresent()) {
@@ -99,7 +98,8 @@ public final class PipePrediction {
     // input fields are copied to the output.
     List<Map<String, Object>> waiting = new ArrayList<>();
     long number = 0;
-    for (byte[] line; !isStopped.getAsBoolean() && (line = nextLine()) != null; ) {
+    // A stop may have cut the last record short, so that one gets no answer.
+    for (byte[] line; (line = lines.next()) != null && !isStopped.getAsBoolean(); ) {
       if (namesModel) {
         predictor.current.refresh();
       }
@@ -127,8 +127,8 @@ public final class PipePrediction {
       Map<String, Object> last =
           waiting.isEmpty() ? row(0, Answer.broken(""), namesModel) : waiting.getLast();
       write(new PredictionWriter(out, false, List.copyOf(last.keySet())), waiting);
-      out.flush();
     }
+    out.flush();
     predictor.checkDrift();
   }
 
@@ -160,7 +160,7 @@ public final class PipePrediction {
   }
 
   private Optional<Answer> answer(byte[] line, RowWindows windows, long number) {
-    if (line.length > MAX_BYTES) {
+    if (line.length > PipeRecords.MAX_BYTES) {
       return Optional.of(Answer.broken("is longer than 1 MB"));
     }
     try {
@@ -181,17 +181,5 @@ public final class PipePrediction {
         answer,
         predictor.current.data(),
         namesModel ? Optional.of(predictor.current.name()) : Optional.empty());
-  }
-
-  /** The next line, or null at the end. Of a line that is too long, only the start is kept. */
-  private byte[] nextLine() throws IOException {
-    ByteArrayOutputStream line = new ByteArrayOutputStream(256);
-    int next;
-    while ((next = in.read()) >= 0 && next != '\n') {
-      if (line.size() <= MAX_BYTES) {
-        line.write(next);
-      }
-    }
-    return next < 0 && line.size() == 0 ? null : line.toByteArray();
   }
 }

@@ -118,6 +118,18 @@ public final class TextRecords {
     return !header.isEmpty();
   }
 
+  /** The characters that may separate the cells of the next line; none in a stream of JSON. */
+  public String separators() {
+    return isJson
+        ? ""
+        : hasHeader() ? String.valueOf(separator) : reader.options().separator().orElse("\t;|,");
+  }
+
+  /** Whether a line without quotation marks has a cell for each title of the header. */
+  public boolean hasAllCells(String line) {
+    return line.chars().filter(c -> c == separator).count() == header.size() - 1;
+  }
+
   /**
    * The column names of a CSV stream, each with an empty cell; empty for JSON, or before the
    * header.
@@ -174,7 +186,7 @@ public final class TextRecords {
   }
 
   private void findHeader(String line) {
-    for (char mark : reader.options().separator().orElse("\t;|,").toCharArray()) {
+    for (char mark : separators().toCharArray()) {
       List<String> titles = cells(line, mark);
       if (titles.stream().anyMatch(this::isColumn) && (titles.size() > 1 || mark == ',')) {
         header = titles;
@@ -195,7 +207,7 @@ public final class TextRecords {
             .ofCsvRecord(line)
             .stream()
             .map(record -> record.getFields())) {
-      return records.findFirst().orElse(List.of()).stream().map(String::strip).toList();
+      return new Lines.Line(0, records.findFirst().orElse(List.of())).plainCells();
     } catch (CsvParseException e) {
       throw new DataFormatException(e, "is not valid CSV");
     }

@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** The lines of a table as texts. They can be read more than once. */
@@ -26,6 +27,11 @@ public interface Lines {
     String cell(int position) {
       String cell = position < cells.size() ? cells.get(position).strip() : "";
       return cell.indexOf('\n') < 0 ? cell : cell.replaceAll("\\s*\\R\\s*", " ");
+    }
+
+    /** All cells, each as {@link #cell} gives it. */
+    public List<String> plainCells() {
+      return IntStream.range(0, cells.size()).mapToObj(this::cell).toList();
     }
 
     /** Number of cells without empty ones at the end. */
