@@ -78,6 +78,14 @@ class OwnFilesTest {
   }
 
   @Test
+  void aBatchThatCannotFitTheHeapIsExplained() {
+    String images = MODEL.resolveSibling("mobilenetv2_small.onnx").toString();
+    CommandRun run = CommandRun.of("model", "check", images, "--batch", "1000000");
+    assertThat(run.err()).startsWith("With --batch 1000000, a training step needs at least");
+    assertThat(run.exitCode()).isEqualTo(1);
+  }
+
+  @Test
   void aSoundModelIsDescribedAsInTheGuide() {
     ShownOutput.in("docs/models.md", "takes samples of")
         .varying("my.onnx")

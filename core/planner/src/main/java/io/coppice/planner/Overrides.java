@@ -61,6 +61,11 @@ public final class Overrides {
     String refusal(String allowed) {
       return "%s%s is %s; it must be %s.".formatted(place, name, RunFile.text(json), allowed);
     }
+
+    String tooLarge(long most) {
+      return "%s%s is %s, which is too large; it must be at most %d."
+          .formatted(place, name, RunFile.text(json), most);
+    }
   }
 
   /**
@@ -153,6 +158,10 @@ public final class Overrides {
     String mistake = source.refusal(setting.type().words());
     if (setting.type().allowsNone() && text.equals("none")) {
       return new Given(source, Optional.empty(), Optional.empty());
+    }
+    Optional<Long> most = SettingLimits.exceeded(setting, text);
+    if (most.isPresent()) {
+      return new Given(source, Optional.empty(), most.map(source::tooLarge));
     }
     Optional<?> value = Optional.empty();
     try {
@@ -264,6 +273,18 @@ public final class Overrides {
    */
   public Optional<Path> fileFromRows() {
     return fileFromRows;
+  }
+
+  /** The files that the user's values name, by the option or key. */
+  public Map<String, Path> files() {
+    Map<String, Path> files = new LinkedHashMap<>();
+    given.forEach(
+        (setting, value) ->
+            setting
+                .type()
+                .fileIn(RunFile.text(value.source().json()))
+                .ifPresent(file -> files.put(value.source().name(), file)));
+    return files;
   }
 
   /** The run id that the user gave. */

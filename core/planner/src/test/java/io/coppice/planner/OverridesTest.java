@@ -113,6 +113,9 @@ class OverridesTest {
           {rounds: 3                             | f:1:11: This cannot be read as YAML: a bracket or a comma is missing.
           {{a: 1}: 2}                            | f:1:2: A key must be a word.
           {rounds: null}                         | f:1:2: rounds has no value: give it one, or leave it out.
+          {rounds: 2000000000}                   | f:1:10: rounds is 2000000000, which is too large; it must be at most 1000000.
+          {agents: {expected: 10000000000000}}   | f:1:21: agents.expected is 10000000000000, which is too large; it must be at most 1000000.
+          {max-size: 9999999GB}                  | f:1:12: max-size is 9999999GB, which is too large; it must be at most 1000000000000000.
           {run: A}                               | f:1:7: run is A; it must be 1 to 64 of a-z, 0-9 and '-'.
           {model: {network: vgg11}}              | model.input: Images of 28 x 28 pixels do not fit network vgg11: there are no windows of 2 x 2 in 1 x 1 pixels to pool.
           {agents: {participants: 0.0}}          | f:1:25: agents.participants is 0.0; it must be a number of agents, or a fraction such as 0.1.

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.BiPredicate;
@@ -126,6 +127,12 @@ public record SettingType<T>(
     return named.matches()
         ? text.substring(0, named.start(1)) + directory.resolve(named.group(1))
         : text;
+  }
+
+  /** The file that a value names, if any. */
+  public Optional<Path> fileIn(String text) {
+    Matcher named = file.matcher(text);
+    return named.matches() ? Optional.of(Path.of(named.group(1))) : Optional.empty();
   }
 
   public static SettingType<Integer> atLeast(int min) {

@@ -18,7 +18,9 @@ class HostFailureTest extends CoalitionStory {
 
     // A run that would fill any disk never reaches the log.
     assertThat(
-            attempt("run start --no-privacy --run endless --pruning none --rounds 2000000000")
+            attempt(
+                    "run start --no-privacy --run endless --pruning none --rounds 1000000"
+                        + " --agents 10000")
                 .err())
         .contains("does not fit the host");
     assertThat(attempt("run list").out()).doesNotContain("endless");
