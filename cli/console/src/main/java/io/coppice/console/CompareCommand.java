@@ -1,5 +1,6 @@
 package io.coppice.console;
 
+import io.coppice.console.common.Inputs;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.common.WarmStartOptions;
@@ -38,7 +39,8 @@ final class CompareCommand extends Subcommand {
         given.isPrivate()
             ? List.of("none", "probe", "magnitude")
             : List.of("none", "prunefl", "probe", "magnitude");
-    new Comparison(
+    Comparison comparison =
+        new Comparison(
             new Comparison.Options(
                 policies != null ? policies : usual,
                 given,
@@ -47,7 +49,11 @@ final class CompareCommand extends Subcommand {
                 directory,
                 accuracies),
             out,
-            LogFile::open)
-        .run();
+            LogFile::open);
+    Inputs inputs = data.inputs(spec, given);
+    for (Path table : comparison.tables()) {
+      inputs.checkSpared("--out", table, "round,|policy,until,");
+    }
+    failed = !comparison.run();
   }
 }

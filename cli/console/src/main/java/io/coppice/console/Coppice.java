@@ -73,6 +73,8 @@ public final class Coppice implements Callable<Integer> {
 
   public static void main(String... args) {
     boolean isProgram = args.length > 0 && PROGRAMS.contains(args[0]);
+    StandardStreams streams =
+        new StandardStreams(isProgram || (args.length > 0 && args[0].matches("host|join")));
     if (System.getProperty("logback.configurationFile") == null) {
       LogFile.start(isProgram);
     }
@@ -81,7 +83,10 @@ public final class Coppice implements Callable<Integer> {
     }
     loadVectorApi();
     try {
-      System.exit(newCommandLine(args).execute(args));
+      CommandLine commandLine = newCommandLine(args);
+      int code = commandLine.execute(args);
+      commandLine.getOut().flush();
+      System.exit(streams.exitCode(code));
     } catch (NoClassDefFoundError e) {
       LogFile.record(e);
       System.err.printf(
@@ -156,8 +161,9 @@ public final class Coppice implements Callable<Integer> {
     }
     CommandLine top = parsed.commandSpec().commandLine(); // passes its writers to all subcommands
     top.setOut(new PlainWriter(top.getOut()));
-    top.setErr(new PlainWriter(top.getErr()));
+    top.setErr(new PlainWriter(top.getErr(), PlainWriter.STANDARD_ERROR));
     try {
+      parsed.asCommandLineList().forEach(OptionLimits::check);
       return new CommandLine.RunLast().execute(parsed);
     } catch (OutOfMemoryError | StackOverflowError e) { // the handler gets exceptions only
       LogFile.record(e);
@@ -225,7 +231,7 @@ public final class Coppice implements Callable<Integer> {
 
   private static int refuse(CommandLine.ParameterException failure, String[] args) {
     CommandLine command = failure.getCommandLine();
-    PrintWriter err = new PlainWriter(command.getErr());
+    PrintWriter err = new PlainWriter(command.getErr(), PlainWriter.STANDARD_ERROR);
     err.println(sentence(failure, args));
     meant(failure).ifPresent(word -> err.printf("Did you mean '%s'?%n", word));
     String name = command.getCommandSpec().qualifiedName();
@@ -273,7 +279,8 @@ public final class Coppice implements Callable<Integer> {
     return failure
         .getMessage()
         .replaceFirst("^Error: ", "")
-        .replaceFirst(" is not an? (int|long)$", " is not a whole number")
+        .replaceFirst("('\\+?\\d++') is not an? (int|long|short)$", "$1 is too large")
+        .replaceFirst(" is not an? (int|long|short)$", " is not a whole number")
         .replaceFirst(" is not a double$", " is not a number");
   }
 

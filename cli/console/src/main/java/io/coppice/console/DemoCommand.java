@@ -42,7 +42,11 @@ final class DemoCommand extends Subcommand {
     String now = LocalDateTime.now().format(DateTimeFormatter.ofPattern("yyyy-MM-dd-HHmmss"));
     Overrides typed = RunOptions.overrides(spec);
     Overrides given = hasOption("--data") ? typed : Purpose.showingPruning(typed);
-    new Demo(
+    if (report != null) {
+      data.inputs(spec, given).checkSpared("--report", report, "\\{\\s*\"run\" :");
+    }
+    Demo demo =
+        new Demo(
             given,
             purpose(given),
             data.data(),
@@ -52,8 +56,8 @@ final class DemoCommand extends Subcommand {
             Optional.ofNullable(report),
             out,
             details(),
-            LogFile::open)
-        .run();
+            LogFile::open);
+    failed = !demo.run();
   }
 
   private boolean hasOption(String name) {

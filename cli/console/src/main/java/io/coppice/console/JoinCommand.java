@@ -9,6 +9,7 @@ import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
 import io.coppice.consent.PartnerSets;
 import io.coppice.console.common.BootService;
+import io.coppice.console.common.Inputs;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.data.SnapshotOptions;
@@ -164,7 +165,7 @@ final class JoinCommand extends Subcommand {
             .approver(approver)
             .listener(event -> approver.whenAnswered(() -> print(event)));
     if (newList != null) {
-      writePartners(partner);
+      writePartners(partner, home);
       return;
     }
     if (shared != null) {
@@ -202,9 +203,15 @@ final class JoinCommand extends Subcommand {
         .map(workingDirectory::resolve);
   }
 
-  private void writePartners(PartnerNode.Builder partner) throws IOException {
+  private void writePartners(PartnerNode.Builder partner, PartnerHome home) throws IOException {
     Path file = workingDirectory.resolve(newList);
     UserError.checkWritable("--write-partners", file);
+    Inputs inputs = Inputs.of(spec).and("the partner's directory", home.directory());
+    Optional.ofNullable(data)
+        .map(workingDirectory::resolve)
+        .or(home::data)
+        .ifPresent(path -> inputs.and("--data", path));
+    inputs.checkSpared("--write-partners", file, "\\{\\s*\"members\" :");
     PartnerList list = partner.writePartners(file, Optional.ofNullable(keepers));
     out.printf("%s lists the keys of %s.%n", newList, PartnerSets.names(list.members()));
     out.println(
@@ -232,11 +239,15 @@ final class JoinCommand extends Subcommand {
     }
   }
 
-  private void share(ModelStore store, TerminalApprover approver) {
+  private void share(ModelStore store, TerminalApprover approver) throws IOException {
     if (shared.equals(Path.of("none"))) {
       store.shareIn(Optional.empty(), false);
     } else if (!store.isSharedIn(shared)) {
-      UserError.checkWritable("--share", shared.resolve("model.onnx"));
+      Path copy = shared.resolve(PartnerFiles.MODEL);
+      UserError.checkWritable("--share", copy);
+      new Inputs()
+          .and("the partner's directory", store.home().directory())
+          .checkSpared("--share", copy, Inputs.NO_CONTENT);
       store.shareIn(Optional.of(shared), approver.sharesAdapted(shared));
     }
   }

@@ -193,6 +193,10 @@ class BadInputTest {
           model export --dir x                   | Missing required option: '--out=FILE'
           audit                                  | 'coppice audit' needs a subcommand: verify, explain, export.
           demo --port zero                       | Invalid value for option '--port': 'zero' is not a whole number
+          demo --port 10000000000000             | Invalid value for option '--port': '10000000000000' is too large
+          model check m.onnx --batch 2000000000  | --batch is 2000000000, which is too large; it must be at most 1000000.
+          acls apply --file a --agents 2000000000 | --agents is 2000000000, which is too large; it must be at most 1000000.
+          tail --round 10000000000000            | --round is 10000000000000, which is too large; it must be at most 1000000.
           demo --rounds                          | Missing required parameter for option '--rounds' (VALUE)
           frobnicate                             | There is no command 'coppice frobnicate'.
           frobnicate --help                      | There is no command 'coppice frobnicate'.

@@ -550,6 +550,42 @@ class VideoPredictionTest {
   }
 
   @Test
+  void aSignalKeepsTheFilesOfACamera() throws Exception {
+    Path frames = directory.resolve("frames.jsonl");
+    Path seen = directory.resolve("seen.mp4");
+    try (RtspCamera camera = new RtspCamera();
+        JavaProcess predict =
+            command(camera.address())
+                .arguments(List.of("--predictions=" + frames, "--annotate=" + seen))
+                .start()) {
+      camera.accept();
+      camera.send(200, 1);
+      Await.until("a frame is answered", () -> frames.toFile().length() > 0, predict::lastWords);
+      predict.terminate();
+    }
+    assertThat(frames).content().contains("green").endsWith("}\n");
+    assertThat(ffmpeg("-i " + seen + " -frames:v 1", "first.png")).isNotEmptyFile();
+  }
+
+  @Test
+  void aSignalKeepsNoPartOfAFile() throws Exception {
+    Path video = ffmpeg("-f lavfi -i color=s=8x8:r=1000:d=60 -c:v rawvideo", "long.nut");
+    Path outputs = Files.createDirectory(directory.resolve("outputs"));
+    Path frames = Files.writeString(outputs.resolve("frames.jsonl"), "earlier");
+    try (JavaProcess predict =
+        command(video.toString())
+            .arguments(
+                List.of("--predictions=" + frames, "--annotate=" + outputs.resolve("seen.avi")))
+            .start()) {
+      Await.until("both are begun", () -> outputs.toFile().list().length == 3, predict::lastWords);
+      predict.terminate();
+      assertThat(predict.output()).contains("no file is written");
+    }
+    assertThat(outputs.toFile().list()).containsExactly("frames.jsonl");
+    assertThat(frames).hasContent("earlier");
+  }
+
+  @Test
   void aMissingFfmpegGetsOneSentence() throws Exception {
     try (JavaProcess predict =
         command("camera:0").environment(Map.of("PATH", directory.toString())).start()) {

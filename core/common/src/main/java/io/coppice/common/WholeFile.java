@@ -36,6 +36,9 @@ public final class WholeFile {
     if (Files.isDirectory(file)) {
       return Optional.of("it is a directory");
     }
+    if (isDevice(file)) {
+      return Optional.empty();
+    }
     if (!Files.isDirectory(directory)) {
       return Optional.of("there is no directory " + directory);
     }
@@ -44,10 +47,25 @@ public final class WholeFile {
         : Optional.of("no permission to write into " + directory);
   }
 
-  /** Writes or replaces a file. After a failure the old file is still there. */
+  /**
+   * Whether a name is that of a device, a pipe or an open stream, such as {@code /dev/null}. These
+   * must be written in place, because renaming a file would replace them.
+   */
+  public static boolean isDevice(Path file) {
+    return Files.exists(file)
+        && !Files.isDirectory(file)
+        && (!Files.isRegularFile(file) || file.toString().matches("/dev/(std\\w+|fd/\\d+)"));
+  }
+
+  /** The temporary file from which {@link #write} makes a file. */
+  public static Path part(Path file) {
+    return file.resolveSibling(file.getFileName() + ".part");
+  }
+
+  /** Writes or replaces a file. After a failure or Ctrl-C, only the old file is there. */
   public static void write(Path file, Content content) throws IOException {
-    Path part = file.resolveSibling(file.getFileName() + ".part");
-    try {
+    Path part = part(file);
+    try (var _ = Unfinished.part(part)) {
       content.writeTo(part);
       move(part, file);
     } finally {
@@ -159,7 +177,7 @@ public final class WholeFile {
     Path directory = file.toAbsolutePath().getParent();
     // Only the owner can read temporary files.
     Path part = Files.createTempFile(directory, "secret", ".part");
-    try {
+    try (var _ = Unfinished.part(part)) {
       Files.write(part, content, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
       publish(part, file);
     } finally {

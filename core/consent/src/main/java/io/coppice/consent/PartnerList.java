@@ -5,7 +5,6 @@ import static io.coppice.common.Preconditions.checkArgument;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.util.DefaultIndenter;
 import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
-import io.coppice.common.WholeFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.PartnerSets.Word;
 import io.coppice.protocol.Role;
@@ -94,7 +93,7 @@ public record PartnerList(List<Partner> members, List<String> keepers, List<Part
         StoredJson.JSON
             .writer(new DefaultPrettyPrinter().withArrayIndenter(new DefaultIndenter()))
             .writeValueAsString(this);
-    WholeFile.write(file, part -> Files.writeString(part, text + "\n"));
+    UserError.writing("The list", file, part -> Files.writeString(part, text + "\n"));
   }
 
   /** Why the list cannot answer for a partner, as a clause; empty if it can. */

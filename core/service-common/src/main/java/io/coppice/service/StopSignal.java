@@ -4,6 +4,7 @@ import io.coppice.common.user.UserError;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -12,6 +13,8 @@ import java.util.concurrent.TimeUnit;
  * up, and then ends with the signal's exit code.
  */
 public final class StopSignal implements AutoCloseable {
+
+  private static final CompletableFuture<Void> GIVEN_TO_ALL = new CompletableFuture<>();
 
   private final CountDownLatch given = new CountDownLatch(1);
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -22,17 +25,29 @@ public final class StopSignal implements AutoCloseable {
   }
 
   /**
-   * @param onSignal runs in another thread
+   * @param onSignal may run in any thread
    * @param mostSeconds after which the process ends, even if the command has not cleaned up
    */
   public StopSignal(Runnable onSignal, long mostSeconds) {
     hook = new Thread(() -> giveAndWait(onSignal, mostSeconds), "shutdown");
     Runtime.getRuntime().addShutdownHook(hook);
+    var _ = GIVEN_TO_ALL.thenRun(() -> give(onSignal));
+  }
+
+  /** Stops all commands of this process like a signal, but leaves their exit code to them. */
+  public static void giveToAll() {
+    GIVEN_TO_ALL.complete(null);
+  }
+
+  private void give(Runnable onSignal) {
+    if (closed.getCount() > 0) {
+      given.countDown();
+      onSignal.run();
+    }
   }
 
   private void giveAndWait(Runnable onSignal, long mostSeconds) {
-    given.countDown();
-    onSignal.run();
+    give(onSignal);
     try {
       closed.await(mostSeconds, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
@@ -82,12 +97,10 @@ public final class StopSignal implements AutoCloseable {
   @Override
   public void close() {
     closed.countDown();
-    if (!isGiven()) {
-      try {
-        Runtime.getRuntime().removeShutdownHook(hook);
-      } catch (IllegalStateException e) {
-        given.countDown(); // the signal has just arrived: the hook runs and need not wait
-      }
+    try {
+      Runtime.getRuntime().removeShutdownHook(hook);
+    } catch (IllegalStateException e) {
+      given.countDown(); // the signal has arrived: the hook runs and need not wait
     }
   }
 }

@@ -141,7 +141,7 @@ public final class VideoPrediction implements AutoCloseable {
     this.changes = changes;
     this.err = err;
     this.objects = options.followsObjects() ? Optional.of(objects()) : Optional.empty();
-    this.annotated = options.annotated().map(file -> new VideoWriter(file, source.isLive()));
+    this.annotated = options.annotated().map(file -> new VideoWriter(file, source));
     options.regions().keySet().forEach(name -> regions.put(name, new RegionAnswer(name)));
     if (regions.isEmpty() && objects.isEmpty()) {
       regions.put(WHOLE, new RegionAnswer(WHOLE));
@@ -184,10 +184,11 @@ public final class VideoPrediction implements AutoCloseable {
    * @param rows gets each frame's prediction without delay, as CSV or JSON lines
    * @param topic gets each event as a line of JSON
    * @param silence the time without a frame after which a live source counts as broken
+   * @return false if it was stopped before the end
    * @throws UserError if ffmpeg is missing, a file has no frame, or a stream refuses the password
    *     at the start
    */
-  public void run(
+  public boolean run(
       Writer rows, boolean isJson, Writer topic, Duration silence, BooleanSupplier isStopped)
       throws IOException, InterruptedException {
     answers = writer(rows, isJson);
@@ -211,7 +212,12 @@ public final class VideoPrediction implements AutoCloseable {
         }
       }
     } while (source.isLive() && !isStopped.getAsBoolean());
+    boolean isComplete = !isStopped.getAsBoolean();
+    if (isComplete) {
+      annotated.ifPresent(VideoWriter::complete);
+    }
     summarise((System.nanoTime() - start) / 1e9);
+    return isComplete;
   }
 
   private void pauseAfterDenial(BooleanSupplier isStopped) throws InterruptedException {

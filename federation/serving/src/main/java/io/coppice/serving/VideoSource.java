@@ -81,6 +81,11 @@ public record VideoSource(String name, boolean isLive, List<String> options, Str
         + address.substring(password.end(1));
   }
 
+  /** Whether its frames cannot be read again, because it is live or a pipe. */
+  public boolean isStream() {
+    return isLive || !new File(name).isFile();
+  }
+
   /** Whether it is HLS or DASH. */
   boolean isPlaylist() {
     return isLive && input.matches("(?is).*\\.(m3u8|mpd)\\b.*");

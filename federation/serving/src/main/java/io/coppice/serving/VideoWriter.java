@@ -27,6 +27,9 @@ final class VideoWriter implements AutoCloseable {
   private final Path part;
   private final boolean isLive;
 
+  /** A part of a stream is worth keeping, but not a part of a file. */
+  private boolean isKept;
+
   /**
    * A copy of the first frame. It is held back until the second one, because their distance in time
    * gives the frame rate.
@@ -39,11 +42,17 @@ final class VideoWriter implements AutoCloseable {
   private long playedMillis;
   private long written;
 
-  VideoWriter(Path file, boolean isLive) {
+  VideoWriter(Path file, VideoSource source) {
     this.file = file;
     // Keeps the extension, from which ffmpeg takes the format.
     this.part = file.resolveSibling(".part." + file.getFileName());
-    this.isLive = isLive;
+    this.isLive = source.isLive();
+    this.isKept = source.isStream();
+  }
+
+  /** Says that the source has no further frame. */
+  void complete() {
+    isKept = true;
   }
 
   /**
@@ -73,8 +82,9 @@ final class VideoWriter implements AutoCloseable {
   }
 
   private void start() throws IOException {
+    // Without -xerror, ffmpeg reports success if only the end of its file finds the disk full.
     String options =
-        "ffmpeg -loglevel quiet -y -f rawvideo -pix_fmt rgb24 -s %dx%d -r %d -i pipe:0 -vf pad=ceil(iw/2)*2:ceil(ih/2)*2 -pix_fmt yuv420p";
+        "ffmpeg -loglevel quiet -xerror -y -f rawvideo -pix_fmt rgb24 -s %dx%d -r %d -i pipe:0 -vf pad=ceil(iw/2)*2:ceil(ih/2)*2 -pix_fmt yuv420p";
     List<String> command =
         new ArrayList<>(List.of(options.formatted(first.width(), first.height(), rate).split(" ")));
     command.add("file:" + part);
@@ -115,7 +125,9 @@ final class VideoWriter implements AutoCloseable {
         // checkEnd reports the failure from ffmpeg's exit code.
       }
       checkEnd();
-      WholeFile.move(part, file);
+      if (isKept) {
+        WholeFile.move(part, file);
+      }
     } finally {
       Files.deleteIfExists(part);
     }

@@ -17,7 +17,7 @@ public final class ProgressLine implements AutoCloseable {
 
   private final PlainWriter terminal;
   private final String what;
-  private final boolean isTerminal = PlainWriter.isTerminal();
+  private final boolean isTerminal;
   private final long started = System.nanoTime();
   private long due = started + PATIENCE_NANOS;
   private int width;
@@ -29,6 +29,7 @@ public final class ProgressLine implements AutoCloseable {
   public ProgressLine(PlainWriter terminal, String what) {
     this.terminal = terminal;
     this.what = what;
+    this.isTerminal = terminal.isOnTerminal();
   }
 
   /**

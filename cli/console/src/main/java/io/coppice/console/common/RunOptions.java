@@ -109,6 +109,13 @@ public final class RunOptions implements IModelTransformer {
     return overrides;
   }
 
+  /** The files that a command's options and settings name. */
+  public static Inputs inputs(CommandSpec command, Overrides given) {
+    Inputs inputs = Inputs.of(command);
+    given.files().forEach(inputs::and);
+    return inputs;
+  }
+
   /**
    * Whether the value of {@code --model} is a file, rather than a built-in network.
    *

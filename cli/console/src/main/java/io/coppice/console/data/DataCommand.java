@@ -4,6 +4,7 @@ import io.coppice.common.Figures;
 import io.coppice.common.Shell;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.console.common.Inputs;
 import io.coppice.console.common.Subcommand;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
@@ -19,6 +20,7 @@ import io.coppice.planner.Purpose;
 import io.coppice.planner.RunPlanner;
 import io.coppice.run.TrainingPlan;
 import io.coppice.schemas.TrainingRun;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -49,10 +51,11 @@ public final class DataCommand {
     @Mixin private final SnapshotOptions topic = new SnapshotOptions();
 
     @Override
-    protected void execute() throws InterruptedException {
+    protected void execute() throws IOException, InterruptedException {
       if (!file.toString().endsWith(".jsonl")) {
         throw UserError.badInput("--out is %s; it must end in .jsonl.", file);
       }
+      Inputs.of(spec).checkSpared("--out", file, Inputs.ANY_CONTENT);
       topic.snapshot("TOPIC", address, file).renew(out::println).throwIfFailed();
     }
   }
@@ -87,7 +90,7 @@ public final class DataCommand {
           writeSchema(Datasets.open(path, Split.TRAIN, chosen).labelled());
         } else if (definition) {
           DataReport.printDefinition(
-              path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out, err);
+              path, Datasets.open(path, Split.TRAIN, chosen).labelled(), out.forData(), err);
         } else if (file == null) {
           report.print(Datasets.parts(path, chosen));
         } else if (OptionFiles.isSchema(file)) {

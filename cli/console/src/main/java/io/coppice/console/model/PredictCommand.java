@@ -2,8 +2,11 @@ package io.coppice.console.model;
 
 import static io.coppice.console.data.SnapshotOptions.isTopic;
 
+import io.coppice.common.Failures;
 import io.coppice.common.TextTable;
 import io.coppice.common.user.UserError;
+import io.coppice.console.common.Inputs;
+import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.data.DataFiles;
 import io.coppice.data.image.Box;
@@ -12,6 +15,7 @@ import io.coppice.partner.card.ModelCard;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.service.HealthServer;
 import io.coppice.service.StopSignal;
+import io.coppice.serving.AnswerFile;
 import io.coppice.serving.CurrentModel;
 import io.coppice.serving.OwnTopic;
 import io.coppice.serving.PipePrediction;
@@ -19,15 +23,16 @@ import io.coppice.serving.PredictionMetrics;
 import io.coppice.serving.PredictionReport;
 import io.coppice.serving.RecordPredictor;
 import io.coppice.serving.Regions;
+import io.coppice.serving.StreamInput;
 import io.coppice.serving.TopicPrediction;
 import io.coppice.serving.TopicWriter;
 import io.coppice.serving.VideoOptions;
 import io.coppice.serving.VideoPrediction;
 import io.coppice.serving.VideoSource;
 import java.io.BufferedInputStream;
-import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,6 +51,9 @@ import picocli.CommandLine.Option;
 public final class PredictCommand extends Subcommand {
 
   private static final int STOP_SECONDS = 20;
+
+  /** Matches the start of a file of predictions. */
+  private static final String ANSWERS = "(\\{\")?(row|line|image|frame)\\W.*\\bwarning\\b";
 
   @Mixin private ModelOption chosen;
 
@@ -99,7 +107,7 @@ public final class PredictCommand extends Subcommand {
   @Override
   protected void execute() throws Exception {
     file = Optional.ofNullable(predictions).filter(name -> !isTopic(name)).map(Path::of);
-    file.ifPresent(path -> UserError.checkWritable("--predictions", path));
+    file = file.filter(path -> !Inputs.isSame(path, PlainWriter.STANDARD_OUTPUT));
     json |= isTopic(predictions) || String.valueOf(predictions).matches("(?i).*\\.(jsonl?|ndjson)");
     if ((data == null) == (video == null)) {
       throw UserError.badInput("Name the new data with either --data or --video.");
@@ -113,6 +121,7 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput(
           "--kafka-config needs a topic; write it as kafka://HOST:PORT/TOPIC in --data or --predictions.");
     }
+    checkOutputs();
     if (video != null) {
       answerVideo();
     } else if (isTopic(data)) {
@@ -120,6 +129,31 @@ public final class PredictCommand extends Subcommand {
     } else {
       answerData();
     }
+  }
+
+  private void checkOutputs() throws IOException {
+    Inputs inputs = Inputs.of(spec);
+    inputs.and(video == null ? "--data" : "--video", Path.of(video == null ? data : video));
+    if (!isChosen()) {
+      ModelStore.near(Path.of(""))
+          .filter(ModelStore::hasCurrent)
+          .ifPresent(store -> inputs.and("the current model", store.currentFile()));
+    }
+    if (file.isPresent()) {
+      UserError.checkWritable("--predictions", file.get());
+      inputs.checkSpared("--predictions", file.get(), ANSWERS);
+    } else {
+      inputs.checkSpared("Standard output", PlainWriter.STANDARD_OUTPUT, ANSWERS);
+    }
+    if (annotated != null) {
+      UserError.checkWritable("--annotate", annotated);
+      inputs.checkSpared("--annotate", annotated, Inputs.ANY_CONTENT);
+    }
+  }
+
+  /** Whether the answers go to standard output. */
+  private boolean arePrinted() {
+    return file.isEmpty() && !isTopic(predictions);
   }
 
   private OwnTopic topic(String option, String address) {
@@ -184,13 +218,6 @@ public final class PredictCommand extends Subcommand {
 
   private void answerVideo() throws Exception {
     VideoSource source = VideoSource.of(video, System.getProperty("os.name"));
-    if (!source.isLive()) {
-      checkNotOverwritten("--predictions", file.orElse(null), Path.of(video));
-      checkNotOverwritten("--annotate", annotated, Path.of(video));
-    }
-    if (annotated != null) {
-      UserError.checkWritable("--annotate", annotated);
-    }
     if (crops != null && Boolean.FALSE.equals(objects)) {
       throw UserError.badInput("--crops saves objects, so leave --no-objects out.");
     }
@@ -212,27 +239,59 @@ public final class PredictCommand extends Subcommand {
     if (!excluded.isEmpty() && !options.followsObjects()) {
       throw UserError.badInput("--exclude applies only to moving objects, so it needs --objects.");
     }
-    boolean printsRows = json && predictions == null;
-    // The signal is closed last, so that the process lives until its files are complete.
-    try (StopSignal stop = new StopSignal(() -> {}, STOP_SECONDS);
-        var _ = model.orElse(null);
-        var _ = openPort(source.isLive() && isTopic(predictions), model);
-        VideoPrediction prediction =
-            new VideoPrediction(model, source, options, counts, printsRows ? err : out, err);
-        Writer target = openOutput(source.name())) {
-      Writer none = Writer.nullWriter();
-      prediction.run(
-          printsRows ? out : file.isPresent() ? target : none,
-          json,
-          isTopic(predictions) ? target : none,
-          VideoPrediction.SILENCE,
-          () -> stop.isGiven() || isOutputClosed());
+    boolean printsRows = arePrinted() && (json || predictions != null);
+    untilStopped(
+        () -> {},
+        stop -> {
+          try (var _ = model.orElse(null);
+              var _ = openPort(source.isLive() && isTopic(predictions), model);
+              VideoPrediction prediction =
+                  new VideoPrediction(model, source, options, counts, printsRows ? err : out, err);
+              Writer target = openOutput(source.name())) {
+            Writer none = Writer.nullWriter();
+            Writer events = isTopic(predictions) ? target : none;
+            if (file.isPresent() && !source.isStream()) {
+              writeFile(rows -> play(prediction, source, rows, events, stop));
+            } else {
+              Writer rows = printsRows ? out.forData() : file.isPresent() ? target : none;
+              play(prediction, source, rows, events, stop);
+            }
+          }
+        });
+  }
+
+  private void play(
+      VideoPrediction prediction, VideoSource source, Writer rows, Writer events, StopSignal stop)
+      throws IOException {
+    try {
+      boolean isComplete =
+          prediction.run(rows, json, events, VideoPrediction.SILENCE, stop::isGiven);
+      if (!isComplete && !source.isStream() && (file.isPresent() || annotated != null)) {
+        throw UserError.failed("Stopped before the end of %s, so no file is written.", video);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException();
     }
   }
 
-  /** Input that never ends must notice when the program after a pipe is gone. */
-  private static boolean isOutputClosed() {
-    return System.out.checkError();
+  private interface Stoppable {
+    void run(StopSignal stop) throws Exception;
+  }
+
+  /** After a signal, the process lives until the work has closed its output, or said why not. */
+  private void untilStopped(Runnable onSignal, Stoppable work) throws Exception {
+    try (StopSignal stop = new StopSignal(onSignal, STOP_SECONDS)) {
+      try {
+        work.run(stop);
+      } catch (UserError e) {
+        if (!stop.isGiven()) {
+          throw e;
+        }
+        err.println(e.getMessage());
+        failed = true;
+      }
+    }
   }
 
   /**
@@ -244,17 +303,7 @@ public final class PredictCommand extends Subcommand {
     if (isTopic(predictions)) {
       return new TopicWriter(topic("--predictions", predictions), key, err);
     }
-    return file.isPresent() ? Files.newBufferedWriter(file.get()) : Writer.nullWriter();
-  }
-
-  private static void checkNotOverwritten(String option, Path output, Path input)
-      throws IOException {
-    if (output != null
-        && Files.exists(output)
-        && Files.exists(input)
-        && Files.isSameFile(input, output)) {
-      throw UserError.badInput("%s would overwrite %s; name another file.", option, input);
-    }
+    return file.isPresent() ? new AnswerFile(file.get()) : Writer.nullWriter();
   }
 
   private Optional<Path> trainedOn() {
@@ -298,7 +347,6 @@ public final class PredictCommand extends Subcommand {
       throw UserError.badInput("--data takes tables and images; name a video with --video.");
     }
     Path path = Path.of(data);
-    checkNotOverwritten("--predictions", file.orElse(null), path);
     Map<String, Box> named = Regions.parse("--region", regions);
     boolean isPipe = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
     boolean isFile = !isPipe && !data.equals("-");
@@ -310,27 +358,42 @@ public final class PredictCommand extends Subcommand {
         answerFiles(model, path, named);
         return;
       }
-      // Unlike a file's channel, this stream does not try to seek.
-      InputStream in = new BufferedInputStream(isPipe ? new FileInputStream(data) : System.in);
+      StreamInput stream = isPipe ? new StreamInput(data) : new StreamInput();
+      InputStream in = new BufferedInputStream(stream);
       PipePrediction pipe = new PipePrediction(records(model, Path.of(""), "The input"), in);
       boolean takesRows = model.model().window() > 0;
       if (takesRows && named.isEmpty() && !pipe.isDocument()) {
-        answerPipe(model, pipe);
+        answerPipe(model, pipe, stream);
       } else {
         answerFiles(model, spool(in, takesRows), named);
       }
     }
   }
 
-  private void answerPipe(CurrentModel model, PipePrediction pipe) throws Exception {
-    // A signal may come while the input is silent, so it prints the summary itself.
-    try (var _ = new StopSignal(() -> err.println(counts.summary()), 0);
-        var _ = openPort(false, Optional.of(model));
-        Writer target = openOutput("input")) {
-      pipe.run(predictions == null ? out : target, json, true, PredictCommand::isOutputClosed);
+  private void answerPipe(CurrentModel model, PipePrediction pipe, StreamInput in)
+      throws Exception {
+    // A signal may come while the input is silent, so it ends the input.
+    untilStopped(
+        () -> Failures.closeQuietly(in, "the input"),
+        stop -> {
+          try (var _ = openPort(false, Optional.of(model));
+              Writer target = openOutput("input")) {
+            pipe.run(arePrinted() ? out.forData() : target, json, true, stop::isGiven);
+          }
+          summarise();
+        });
+  }
+
+  private void summarise() {
+    if (areDelivered()) {
+      err.println(counts.summary());
+      failed = counts.areAllUnanswered();
     }
-    err.println(counts.summary());
-    failed = counts.areAllUnanswered();
+  }
+
+  /** A summary would count answers that standard output has lost, or that nobody wanted. */
+  private boolean areDelivered() {
+    return !arePrinted() || !System.out.checkError();
   }
 
   /** Readers of files pass over them several times. Only the owner can read the directory. */
@@ -364,7 +427,9 @@ public final class PredictCommand extends Subcommand {
           TextTable first = report.write(target, json);
           file.ifPresent(_ -> first.print(out));
         });
-    report.notes(model.card().accuracy()).forEach(err::println);
+    if (areDelivered()) {
+      report.notes(model.card().accuracy()).forEach(err::println);
+    }
   }
 
   /** One broken record must not stop the others. Returns false if the whole file is unfit. */
@@ -381,8 +446,7 @@ public final class PredictCommand extends Subcommand {
       }
       write(target -> new PipePrediction(records, in).run(target, json, false, () -> false));
     }
-    err.println(counts.summary());
-    failed = counts.areAllUnanswered();
+    summarise();
     return true;
   }
 
@@ -393,9 +457,14 @@ public final class PredictCommand extends Subcommand {
   /** Writes to standard output, or to the file of --predictions completely or not at all. */
   private void write(Answers answers) throws IOException {
     if (file.isEmpty()) {
-      answers.writeTo(out);
-      return;
+      answers.writeTo(out.forData());
+    } else {
+      writeFile(answers);
+      out.printf("All predictions are in %s.%n", predictions);
     }
+  }
+
+  private void writeFile(Answers answers) {
     UserError.writing(
         "The predictions",
         file.get(),
@@ -404,6 +473,5 @@ public final class PredictCommand extends Subcommand {
             answers.writeTo(target);
           }
         });
-    out.printf("All predictions are in %s.%n", predictions);
   }
 }

@@ -96,6 +96,7 @@ public final class ResultCommand extends Subcommand {
         throw UserError.badInput(
             directory + " exists already: remove it, or choose another directory with --out.");
       }
+      directory.toFile().deleteOnExit(); // only if it stays empty, as after Ctrl-C
       Path proof = directory.resolve("proof");
       Verified verified = verify(open, run, ResultChoice.of(view).round(), proof);
       if (!verified.run().head().equals(view.seal())) {

@@ -5,6 +5,7 @@ import io.coppice.common.CoppiceVersion;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Shell;
 import io.coppice.common.user.UserError;
+import io.coppice.console.common.Inputs;
 import io.coppice.console.common.RunOptions;
 import io.coppice.console.common.Subcommand;
 import io.coppice.console.common.WarmStartOptions;
@@ -69,6 +70,7 @@ final class WarmStartCommand extends Subcommand {
             ? DeviceLink.UNLIMITED
             : UserError.reading("--link", () -> DeviceLink.limited(link));
     Overrides given = given();
+    RunOptions.inputs(spec, given).checkSpared("--out", file, Inputs.ANY_CONTENT);
     Dataset found =
         UserError.reading(
             "--data", () -> Datasets.open(data, Split.TRAIN, DataDefaults.label(given)).labelled());
@@ -105,9 +107,6 @@ final class WarmStartCommand extends Subcommand {
     if (given.isPrivate() || given.has(Settings.POLICY) || given.hasSize()) {
       throw UserError.badInput(
           "A warm start has no privacy, and chooses its own size by PruneFL. Give those settings to 'coppice run start' instead.");
-    }
-    if (given.get(Settings.FILE).map(OnnxFile::real).equals(Optional.of(OnnxFile.real(file)))) {
-      throw UserError.badInput("--out and --model are both %s; write to another file.", file);
     }
     given = given.with(Settings.POLICY, PruneFl.NAME);
     return link == null ? given : given.with(Settings.COST, "measured");

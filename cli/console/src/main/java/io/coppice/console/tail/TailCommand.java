@@ -11,7 +11,6 @@ import io.coppice.protocol.log.RecordSource;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.Topic;
 import io.coppice.service.StopSignal;
-import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
@@ -110,7 +109,7 @@ public final class TailCommand extends Subcommand {
       Function<LogRecord, AttributedString> format,
       StopSignal stop) {
     long left = limit == null ? Long.MAX_VALUE : limit;
-    while ((follow || !tail.hasCaughtUp()) && !stop.isGiven() && !hasGone(out)) {
+    while ((follow || !tail.hasCaughtUp()) && !stop.isGiven()) {
       for (Entry entry : tail.poll(POLL)) {
         if (!selection.isOfRun(entry)) {
           continue;
@@ -124,10 +123,5 @@ public final class TailCommand extends Subcommand {
         }
       }
     }
-  }
-
-  /** Flushes first, because only that reveals a closed pipe. */
-  private static boolean hasGone(PrintWriter out) {
-    return out.checkError() || System.out.checkError();
   }
 }

@@ -37,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Trains with several policies on the same data, seed and agents. The page draws the runs side by
@@ -49,6 +50,8 @@ public final class Comparison {
 
   /** FedAvg after the same training by one agent that the source run begins with. */
   private static final String WARM = "none-warm";
+
+  private static final String SUMMARY = "comparison";
 
   /** Replaces the density of the source run while settings are checked. */
   private static final double UNKNOWN = 0.5;
@@ -93,13 +96,25 @@ public final class Comparison {
     this.table = new ComparisonTable(options.accuracies);
   }
 
+  /** The files that it will write. */
+  public List<Path> tables() {
+    return Stream.concat(options.policies.stream(), Stream.of(WARM, SUMMARY))
+        .map(this::file)
+        .toList();
+  }
+
+  private Path file(String table) {
+    return options.out.resolve(table + ".csv");
+  }
+
   /**
    * Runs what is not finished, and writes the figures.
    *
+   * @return false if it was stopped before its end
    * @throws UserError if an option, the data or the directory cannot be used, or something failed
    *     on the way
    */
-  public void run() throws InterruptedException {
+  public boolean run() throws InterruptedException {
     checkOptions();
     data =
         new LocalData(
@@ -124,7 +139,7 @@ public final class Comparison {
           "With %s, one agent trains before round 0. FedAvg runs with that warm start (%s) and without (none).",
           SOURCE, WARM);
     }
-    Interruptible.run(
+    return Interruptible.run(
         () -> {
           try (Federation federation = Federation.start(options.out, 0, data.test(), out)) {
             trainAll(federation);
@@ -248,8 +263,8 @@ public final class Comparison {
         source = Optional.of(new Source(view.mask().orElseThrow().density(), defined.warmStart()));
       }
       table.add(policy, view);
-      write(policy + ".csv", rounds(view));
-      write("comparison.csv", table.csv());
+      write(policy, rounds(view));
+      write(SUMMARY, table.csv());
     }
   }
 
@@ -275,7 +290,6 @@ public final class Comparison {
   }
 
   private void write(String name, String text) {
-    UserError.writing(
-        "The table", options.out.resolve(name), part -> Files.writeString(part, text));
+    UserError.writing("The table", file(name), part -> Files.writeString(part, text));
   }
 }

@@ -79,13 +79,14 @@ public record Demo(
   /**
    * Runs to the end of the training run, or resumes the one that the directory holds.
    *
+   * @return false if it was stopped before its end
    * @throws UserError if an option, the data or the directory cannot be used, or something failed
    *     on the way
    */
-  public void run() throws InterruptedException {
+  public boolean run() throws InterruptedException {
     LocalData data = new LocalData(dataOptions, given, purpose);
     List<AgentData> shares = prepare(data);
-    Interruptible.run(
+    return Interruptible.run(
         () -> conclude(data, train(data, shares, true)),
         () -> say("%nStopped. The same command with --dir %s resumes the run.", directory));
   }

@@ -13,16 +13,19 @@ public interface Interruptible {
    * Does work in the calling thread. After a signal the process ends only when the work has ended.
    *
    * @param stopped called if a signal has cut the work short, in place of an exception
+   * @return whether the work is complete
    */
-  static void run(Interruptible work, Runnable stopped) throws InterruptedException {
+  static boolean run(Interruptible work, Runnable stopped) throws InterruptedException {
     try (StopSignal stop = new StopSignal(Thread.currentThread()::interrupt, 30)) {
       try {
         work.run();
+        return true;
       } catch (RuntimeException | InterruptedException e) {
         if (!stop.isGiven()) {
           throw e;
         }
         stopped.run();
+        return false;
       }
     }
   }

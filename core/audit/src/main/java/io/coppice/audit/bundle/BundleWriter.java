@@ -1,6 +1,7 @@
 package io.coppice.audit.bundle;
 
 import io.coppice.common.PrivateDirectory;
+import io.coppice.common.Unfinished;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.ShortLedger;
 import io.coppice.protocol.log.EvidenceSource;
@@ -23,6 +24,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.DoubleConsumer;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -39,7 +41,7 @@ import java.util.stream.Stream;
  */
 public record BundleWriter(EvidenceSource source, String log, String coppice) {
 
-  private static final Pattern OURS = Pattern.compile("[a-z]+-\\d+\\.avro");
+  private static final Pattern OURS = Pattern.compile("([a-z]+)-\\d+\\.avro");
 
   public BundleWriter {
     log = log.replaceAll("\\p{Cntrl}", "?");
@@ -47,7 +49,7 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
 
   /**
    * Writes the bundle of a run. The manifest comes last, because it turns the directory into a
-   * bundle. After a failure nothing is left.
+   * bundle. After a failure or Ctrl-C nothing is left.
    *
    * @param directory is new or empty, or holds the rest of a killed export. It is created again, so
    *     that only this account can read it
@@ -63,12 +65,14 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
       removeLeftover(directory);
     }
     PrivateDirectory.create(directory);
-    try {
+    try (var _ = Unfinished.directory(directory)) {
       BundleManifest manifest = new Export(run, directory, progress).export();
       manifest.write(directory);
       return manifest;
     } catch (IOException | RuntimeException e) {
-      removeLeftover(directory);
+      if (Files.exists(directory)) {
+        removeLeftover(directory);
+      }
       throw e;
     }
   }
@@ -82,7 +86,7 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
     try (Stream<Path> found = Files.list(directory)) {
       files = found.toList();
     }
-    if (!files.stream().allMatch(file -> OURS.matcher("" + file.getFileName()).matches())) {
+    if (!files.stream().allMatch(BundleWriter::isOurs)) {
       throw new BundleFormatException(
           directory + " is not empty; a bundle needs a new or empty directory.");
     }
@@ -90,6 +94,12 @@ public record BundleWriter(EvidenceSource source, String log, String coppice) {
       Files.delete(file);
     }
     Files.delete(directory);
+  }
+
+  /** Users have files with similar names, such as {@code part-0.avro}. */
+  private static boolean isOurs(Path file) {
+    Matcher name = OURS.matcher(String.valueOf(file.getFileName()));
+    return name.matches() && Topic.bySuffix(name.group(1)).isPresent();
   }
 
   /** One export. */

@@ -159,6 +159,13 @@ class BundleWriterTest {
   }
 
   @Test
+  void leavesOtherAvroFilesAlone() throws IOException {
+    Path data = Files.writeString(Files.createDirectory(bundle).resolve("part-0.avro"), "rows");
+    assertThatThrownBy(() -> write(run.run())).hasMessageContaining("is not empty");
+    assertThat(data).hasContent("rows");
+  }
+
+  @Test
   void namesFilesThatDifferFromTheManifest() throws IOException {
     write(run.run());
     Path masks = bundle.resolve("masks-0.avro");

@@ -7,6 +7,8 @@ import io.coppice.common.PlainText;
 import io.coppice.common.WholeFile;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
 
 /**
@@ -143,6 +145,11 @@ public final class UserError extends RuntimeException {
    * messages of other exceptions are escaped.
    */
   public static String sentence(Throwable failure) {
+    boolean isWrapper =
+        failure instanceof ExecutionException || failure instanceof CompletionException;
+    if (isWrapper && failure.getCause() != null) {
+      return sentence(failure.getCause());
+    }
     if (failure instanceof OutOfMemoryError) {
       return String.format(
           "This needs more memory than the %,.0f MB that Java may use: give it more, such as with"
@@ -156,16 +163,29 @@ public final class UserError extends RuntimeException {
   }
 
   /**
-   * Writes a file completely or not at all.
+   * Writes a file that the user has named completely or not at all, unless it is a device.
    *
    * @param what begins the sentence of a failure, such as "The report"
    * @throws UserError if the file cannot be written; an older one then stays
    */
   public static void writing(String what, Path file, WholeFile.Content content) {
     try {
-      WholeFile.write(file, content);
+      if (WholeFile.isDevice(file)) {
+        content.writeTo(file);
+      } else {
+        WholeFile.write(file, content);
+      }
     } catch (IOException e) {
-      throw failed(e, "%s cannot be written to %s: %s", what, file, e.getMessage());
+      throw unwritten(what, file, e);
     }
+  }
+
+  /**
+   * Creates the error for a file that cannot be written.
+   *
+   * @param what begins the sentence, such as "The report"
+   */
+  public static UserError unwritten(String what, Path file, IOException cause) {
+    return failed(cause, "%s cannot be written to %s: %s", what, file, cause.getMessage());
   }
 }
