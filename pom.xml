@@ -72,7 +72,7 @@
     <commons-codec.version>1.23.0</commons-codec.version>
     <fastcsv.version>4.4.0</fastcsv.version>
     <fastexcel.version>0.20.2</fastexcel.version>
-    <hardwood.version>1.0.1.Final</hardwood.version>
+    <hardwood.version>1.1.0.Final</hardwood.version>
     <twelvemonkeys.version>3.15.2</twelvemonkeys.version>
     <metadata-extractor.version>2.22.0</metadata-extractor.version>
     <errorprone.version>2.52.0</errorprone.version>

@@ -37,9 +37,9 @@ class HostileFilesTest {
           """
           yaml-holds-itself   | data.yaml cannot be read as YAML: it repeats a list or group by its name; write it out.
           type-too-wide.npz   | x has the type f99999999999; it must have numbers, texts, or True and False.
-          long-class.parquet  | or its texts are too long. Give Coppice more, such as with COPPICE_JAVA_OPTS=-Xmx8g.
+          long-class.parquet  | unpacks to more than 100 times its size; save it as CSV if you trust it.
           never-ends.parquet  | write it again, with snappy, gzip or zstd.
-          endless-rows.parquet | rows, but has more or fewer.
+          endless-rows.parquet | write it again, with snappy, gzip or zstd.
           """)
   @Tag("slow")
   void brokenDataIsRefused(Path file, String sentence) {

@@ -120,6 +120,10 @@ public final class PartnerFiles {
 
   public static final String DATA = "data-path";
   public static final String SCHEMA = AgreedSchema.FILE;
+
+  /** The {@link io.coppice.data.table.Reading} by which rows and people are recognised. */
+  public static final String CELL_RULES = "cell-rules.json";
+
   public static final String SPLIT = "held-out.json";
   public static final String TOPIC = "topic.txt";
   public static final String SNAPSHOTS = "snapshot";

@@ -6,6 +6,8 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.Dataset;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.AgreedSchema;
+import io.coppice.data.table.Reading;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -28,14 +30,27 @@ record SchemaStore(PartnerHome home) {
   Dataset read(Path path) {
     Optional<AgreedSchema> before = home.hasConsented() ? stored() : Optional.empty();
     boolean marksAdded = !ConsentStore.preprocessing(home).isFirstOpen();
-    Dataset data = Datasets.openAs(path, before);
+    Optional<Reading> known =
+        home.readJson(
+            PartnerFiles.CELL_RULES,
+            Reading.class,
+            "budgets and histories may no longer recognise your rows");
+    Reading reading = known.orElseGet(() -> hasEarlierRows() ? Reading.FIRST : Reading.SECOND);
+    Dataset data = Datasets.openAs(path, before, reading);
+    // A directory keeps the first reading only if the second would change its data.
+    if (known.isEmpty()) {
+      boolean differs = data.notes().stream().anyMatch(note -> note.code().equals(Reading.KEPT));
+      home.subdirectory("");
+      home.writeJson(PartnerFiles.CELL_RULES, differs ? Reading.FIRST : Reading.SECOND);
+    }
     Optional<AgreedSchema> found = AgreedSchema.of(data, marksAdded);
     if (found.isEmpty()) {
       return data;
     }
     List<String> added = found.get().added();
     if (!added.equals(before.map(AgreedSchema::added).orElse(List.of()))) {
-      data = Datasets.openAs(path, found); // read again, to mark the new columns as needing consent
+      // Read again, to mark the new columns as needing consent.
+      data = Datasets.openAs(path, found, reading);
     }
     data = data.noting(before.flatMap(found.get()::shrinkageSince).stream().toList());
     if (!found.equals(before)) {
@@ -50,6 +65,13 @@ record SchemaStore(PartnerHome home) {
                         "These columns are new, so a run needs your consent to read them: %s. To allow that now, or if one identifies people, name it in data.yaml.",
                         Diagnostic.ITEMS)
                     .withItems(added)));
+  }
+
+  /** Whether a version that stored no reading has left hashes of rows, or a schema in force. */
+  private boolean hasEarlierRows() {
+    return Files.exists(home.file(PartnerFiles.SAMPLES))
+        || Files.exists(home.file(PartnerFiles.BUDGET))
+        || (home.hasConsented() && Files.exists(home.file(PartnerFiles.SCHEMA)));
   }
 
   /**

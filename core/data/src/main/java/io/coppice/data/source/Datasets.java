@@ -12,6 +12,7 @@ import io.coppice.data.image.ImageFile;
 import io.coppice.data.image.Images;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.table.AgreedSchema;
+import io.coppice.data.table.Reading;
 import io.coppice.data.table.TableOptions;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.TimeSeries;
@@ -143,11 +144,19 @@ public final class Datasets {
    *
    * @param agreed the schema stored when the data's owner consented to training, which replaces
    *     type inference
+   * @param reading the rules by which the partner's directory has hashed its rows
    * @throws DataFormatException also if a table does not fit it
    */
-  public static Dataset openAs(Path path, Optional<AgreedSchema> agreed) {
+  public static Dataset openAs(Path path, Optional<AgreedSchema> agreed, Reading reading) {
     return read(
-        path, Split.TRAIN, folder -> TableOptions.in(folder, Optional.empty()).readingBy(agreed));
+        path,
+        Split.TRAIN,
+        folder -> TableOptions.in(folder, Optional.empty()).readingBy(agreed, reading));
+  }
+
+  /** Reads a partner's training data by the newest rules. */
+  public static Dataset openAs(Path path, Optional<AgreedSchema> agreed) {
+    return openAs(path, agreed, Reading.SECOND);
   }
 
   /** A line to show before a large table is read, because that takes a while. */

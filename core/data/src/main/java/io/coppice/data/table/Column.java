@@ -2,7 +2,6 @@ package io.coppice.data.table;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.random.SplitMix64;
-import io.coppice.data.Feature;
 import io.coppice.data.Labels;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Notation;
@@ -85,6 +84,7 @@ public final class Column {
   private Optional<AgreedSchema.Guess> agreed = Optional.empty();
   private MissingValues missingValues = MissingValues.with(List.of());
   private boolean isKept;
+  private boolean hasSerialDates;
 
   /**
    * The rows whose word was taken for a missing value, such as NA. They are remembered, because a
@@ -236,9 +236,18 @@ public final class Column {
                     .orElse(text(row)));
   }
 
-  /** This column as a run with this feature reads it. */
-  public Column readAs(Feature feature) {
-    return feature instanceof Feature.Category category ? listing(category.values()) : this;
+  /** Whether the owner wants its numbers as an input, whatever they look like. */
+  boolean wantsNumbers() {
+    return isKept || isDeclared(ColumnSchema.Kind.NUMBER);
+  }
+
+  boolean hasSerialDates() {
+    return hasSerialDates;
+  }
+
+  void readAsSerialDates() {
+    hasSerialDates = true;
+    role = ColumnRole.DATES;
   }
 
   private Column withWords(IntFunction<String> wordOfRow) {
@@ -326,6 +335,7 @@ public final class Column {
   /** Whether the cells so far are numbers, but neither identifiers nor timestamps. */
   private boolean isMeasurement() {
     return !ColumnRole.mayTellTime(name, dictionary.get(1))
+        && !SerialDates.mayBeIn(title)
         && (agreed.isPresent() || (looksNumeric() && range.getMin() < ColumnRole.LONG));
   }
 

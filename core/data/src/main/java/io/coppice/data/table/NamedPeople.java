@@ -33,7 +33,7 @@ public final class NamedPeople extends SampleGroups {
   private static final int BLOCKS = 50;
 
   /** The lag-1 autocorrelation above which a column counts as changing slowly. */
-  private static final double SLOW = 0.8;
+  static final double SLOW = 0.8;
 
   private static final Pattern IN_PATH =
       Pattern.compile(
@@ -359,19 +359,19 @@ public final class NamedPeople extends SampleGroups {
                         && column.isNumber()
                         && column.different() > RareValueSuppression.MIN_COUNTED)
             .toList();
-    long slow = measured.stream().filter(column -> changesSlowly(column.numbers(rows))).count();
+    long slow = measured.stream().filter(column -> isCorrelated(column.numbers(rows), SLOW)).count();
     return slow > 1 && 2 * slow > measured.size(); // a single one may be the sort key
   }
 
   /**
    * Tests for autocorrelation, by von Neumann's ratio of successive differences to the variance.
    */
-  private static boolean changesSlowly(double[] numbers) {
+  static boolean isCorrelated(double[] numbers, double least) {
     double steps =
         IntStream.range(1, numbers.length)
             .mapToDouble(i -> Math.pow(numbers[i] - numbers[i - 1], 2))
             .average()
             .orElse(0);
-    return steps < 2 * (1 - SLOW) * Math.pow(Moments.of(numbers).deviation(), 2);
+    return steps < 2 * (1 - least) * Math.pow(Moments.of(numbers).deviation(), 2);
   }
 }

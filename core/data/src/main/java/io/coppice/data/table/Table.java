@@ -6,6 +6,7 @@ import io.coppice.common.NearMiss;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
+import io.coppice.data.Feature;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.Vocabulary;
@@ -25,6 +26,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -105,6 +107,9 @@ public final class Table {
   private final List<String> classLines = new ArrayList<>();
   private final Set<String> shortLines = new HashSet<>();
   private Optional<TimeColumn> time = Optional.empty();
+  private List<TimeColumn> unorderedTimes = List.of();
+  private double[] coarseIntervals = {};
+  private final Corrections corrections;
   private final List<Column> seriesColumns = new ArrayList<>();
   private boolean isReordered;
   private final Map<String, FileFormat> formats = new LinkedHashMap<>();
@@ -114,6 +119,17 @@ public final class Table {
     this.mayNameImages = mayNameImages;
 
     this.options = options;
+    this.corrections = new Corrections(options.reading(), notes);
+  }
+
+  public Corrections corrections() {
+    return corrections;
+  }
+
+  /** A column as a run with this feature reads it. */
+  public Column readAs(Column column, Feature feature) {
+    Column cells = corrections.undoFor(feature, column);
+    return feature instanceof Feature.Category category ? cells.listing(category.values()) : cells;
   }
 
   public TableOptions options() {
@@ -266,6 +282,24 @@ public final class Table {
     return time;
   }
 
+  /** The sampling interval around a row of a series whose times repeat; NaN if it is unknown. */
+  public double coarseInterval(int row) {
+    return coarseIntervals[row];
+  }
+
+  /** The plain times that neither rise nor fall in the files: durations, or shuffled clocks. */
+  List<TimeColumn> unorderedTimes() {
+    return unorderedTimes;
+  }
+
+  /** Takes one of the {@link #unorderedTimes} for a clock. */
+  void addClock(TimeColumn clock) {
+    time = time.or(() -> Optional.of(clock));
+    if (!mapping().isForNewRows()) {
+      keepFromInputs(clock.column());
+    }
+  }
+
   /** Whether the rows have another order than in the files. */
   public boolean isReordered() {
     return isReordered;
@@ -276,9 +310,11 @@ public final class Table {
    */
   private void findTime() {
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
+    allColumns().stream().filter(column -> column != label.orElse(null)).forEach(this::findSerial);
     Optional<Column> machine =
         options.together().filter(_ -> options.window() > 1).flatMap(this::any);
-    List<TimeColumn> found =
+    IntUnaryOperator machines = row -> machine.isPresent() ? machine.get().word(row) : 0;
+    List<TimeColumn> times =
         TimeColumn.among(
             allColumns().stream()
                 .filter(column -> column != label.orElse(null))
@@ -289,8 +325,10 @@ public final class Table {
                             || DateParts.isOne(column)
                             || !ColumnRole.isSurvivalTime(column, columns()))
                 .toList(),
-            row -> machine.isPresent() ? machine.get().word(row) : 0,
+            machines,
             notes);
+    List<TimeColumn> found = times.stream().filter(clock -> clock.canOrder(machines)).toList();
+    unorderedTimes = times.stream().filter(clock -> !clock.canOrder(machines)).toList();
     time = found.stream().findFirst();
     if (options.window() > 1 && !mapping().isForNewRows()) {
       found.forEach(clock -> keepFromInputs(clock.column()));
@@ -304,6 +342,20 @@ public final class Table {
                 column.missing(),
                 rows,
                 column.column().name()));
+  }
+
+  /** Treats a spreadsheet's serial dates like other dates, unless a schema says otherwise. */
+  private void findSerial(Column column) {
+    boolean isOpen =
+        column.declared().isEmpty()
+            && !column.wantsNumbers()
+            && (column.role() == ColumnRole.VALUES || column.role() == ColumnRole.ROWS);
+    if ((isOpen || column.role() == ColumnRole.DATES)
+        && SerialDates.areIn(column)
+        && corrections.allow("the serial dates in " + column.title())
+        && (column.agreed().isEmpty() || column.role() == ColumnRole.DATES)) {
+      column.readAsSerialDates();
+    }
   }
 
   /**
@@ -538,7 +590,10 @@ public final class Table {
   public void add(int position, String text, float number) {
     Column target = targets.get(position);
     String word = Float.isNaN(number) ? Notation.composed(text) : text;
-    if (target.missingValues().contain(word, number)) {
+    String serial = Float.isNaN(number) && target.wantsNumbers() ? corrections.serial(text) : text;
+    if (!serial.equals(text)) {
+      add(position, serial, Notation.POINT.number(serial));
+    } else if (target.missingValues().contain(word, number)) {
       target.addMissing(word, number);
     } else {
       target.add(word, Float.isInfinite(number) ? Float.NaN : number);
@@ -607,7 +662,7 @@ public final class Table {
   /** Adds an empty column that the files lack. */
   void addAbsent(String name) {
     Column column = new Column(name, false);
-    column.follow(options.readingBy(Optional.empty()));
+    column.follow(options.readingBy(Optional.empty(), options.reading()));
     IntStream.range(0, rows).forEach(_ -> column.add("", Float.NaN));
     columns.put(name, column);
   }
@@ -775,6 +830,7 @@ public final class Table {
     int[] order = series.stream().flatMap(List::stream).mapToInt(row -> row).toArray();
     allColumns().forEach(column -> column.reorder(order));
     time = time.map(column -> column.reordered(order));
+    time.ifPresent(column -> coarseIntervals = CoarseClock.intervals(column.times()));
     isReordered = !Arrays.equals(order, allRows());
     lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
     return series.stream().map(List::size).toList();

@@ -63,6 +63,7 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
  * @param schema what the owner states about single columns
  * @param agreed the formats and types that were inferred when the owner consented to training; not
  *     a key of the file
+ * @param reading the rules that the owner's directory depends on; not a key of the file
  */
 public record TableOptions(
     Optional<String> label,
@@ -82,7 +83,8 @@ public record TableOptions(
     Optional<Boolean> header,
     Mapping mapping,
     TableSchema schema,
-    Optional<AgreedSchema> agreed) {
+    Optional<AgreedSchema> agreed,
+    Reading reading) {
 
   public static final String FILE = "data.yaml";
 
@@ -95,6 +97,7 @@ public record TableOptions(
   public TableOptions {
     mapping = Objects.requireNonNullElse(mapping, new Mapping(Path.of(FILE), false));
     schema = Objects.requireNonNullElse(schema, TableSchema.NONE);
+    reading = Objects.requireNonNullElse(reading, Reading.SECOND);
     ignore = all(ignore);
     checkArgument(
         identifier.isEmpty() || together.isEmpty() || together.equals(identifier),
@@ -270,7 +273,7 @@ public record TableOptions(
       label.ifPresent(name -> entries.put("label", name));
       return MAPPER
           .readValue(Notation.composed(entries.toString()), TableOptions.class)
-          .with(mapping, schema, Optional.empty());
+          .with(mapping, schema, Optional.empty(), Reading.SECOND);
     } catch (DataFormatException e) {
       throw e;
     } catch (JsonMappingException e) {
@@ -322,11 +325,12 @@ public record TableOptions(
   }
 
   /** Returns a copy that reads a table by the schema stored when its owner consented. */
-  public TableOptions readingBy(Optional<AgreedSchema> earlier) {
-    return with(mapping, schema, earlier);
+  public TableOptions readingBy(Optional<AgreedSchema> earlier, Reading rules) {
+    return with(mapping, schema, earlier, rules);
   }
 
-  private TableOptions with(Mapping names, TableSchema columns, Optional<AgreedSchema> earlier) {
+  private TableOptions with(
+      Mapping names, TableSchema columns, Optional<AgreedSchema> earlier, Reading rules) {
     return new TableOptions(
         label,
         predict,
@@ -345,7 +349,8 @@ public record TableOptions(
         header,
         names,
         columns,
-        earlier);
+        earlier,
+        rules);
   }
 
   /**
@@ -378,7 +383,8 @@ public record TableOptions(
     boolean hasFile = Files.exists(directory.resolve(FILE));
     boolean onlyMaps =
         !own.mapping.isEmpty()
-            && own.equals(DEFAULTS.with(own.mapping, TableSchema.NONE, Optional.empty()));
+            && own.equals(
+                DEFAULTS.with(own.mapping, TableSchema.NONE, Optional.empty(), own.reading));
     TableOptions cells = hasFile && !onlyMaps ? own : trained;
     Mapping mapping =
         trained.mapping.forNewRows(own.mapping, (hasFile ? own : trained).mapping.file());
@@ -402,7 +408,8 @@ public record TableOptions(
         own.header,
         mapping,
         cells.schema,
-        Optional.empty());
+        Optional.empty(),
+        Reading.SECOND);
   }
 
   private static String problem(JsonMappingException wrong) {
@@ -410,7 +417,7 @@ public record TableOptions(
       return wrong.getCause().getMessage();
     }
     String key = wrong.getPath().getFirst().getFieldName();
-    return wrong instanceof UnrecognizedPropertyException || key.matches("mapping|agreed")
+    return wrong instanceof UnrecognizedPropertyException || key.matches("mapping|agreed|reading")
         ? format(
             "There is no option %s; choose from label, ignore, together, identifier, keep, window,"
                 + " stride, gaps, predict, ranges, encoding, separator, decimal, header, columns,"

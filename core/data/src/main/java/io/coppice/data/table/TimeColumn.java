@@ -33,11 +33,14 @@ public record TimeColumn(
 
   private static final double NEARLY_ALL = 0.9;
 
+  /** A step is even if it differs from the median step by at most this share. */
+  static final double JITTER = 0.5;
+
   /** Unix times from 2001 to 2096 have 1 to 4 times this many seconds. */
   private static final double UNIX = 1e9;
 
   /**
-   * Finds the time columns, best first. It prefers dates to counters, and then the most nearly
+   * Finds the columns of times or durations, best first. It prefers dates to counters, and then the most nearly
    * sorted column.
    *
    * @param machines gives an id of each row's machine, because each may have a clock of its own
@@ -62,9 +65,6 @@ public record TimeColumn(
     return found.stream()
         .map(time -> time.withClockAmong(found))
         .filter(time -> Arrays.stream(time.times).distinct().limit(MIN_TIMES).count() == MIN_TIMES)
-        .filter(
-            time ->
-                time.isAbsolute || time.order(machines) >= NEARLY_ALL) // else it holds durations
         .sorted(
             Comparator.comparing(TimeColumn::isAbsolute)
                 .thenComparing(time -> time.order(machines))
@@ -72,12 +72,16 @@ public record TimeColumn(
         .toList();
   }
 
+  /** Whether the order in the files shows these to be times, and not durations. */
+  boolean canOrder(IntUnaryOperator machines) {
+    return isAbsolute || order(machines) >= NEARLY_ALL;
+  }
+
   private static TimeColumn read(Column column) {
     String first = column.dictionary().get(1);
     if (column.isNumber() && !(column.areWhole() && ColumnRole.isDate(first))) {
-      return read(
-              column, Notation.POINT::exact, Notation.COMMA::exact, ColumnRole.isTimestamp(column))
-          .ofNumbers();
+      boolean isAbsolute = column.hasSerialDates() || ColumnRole.isTimestamp(column);
+      return read(column, Notation.POINT::exact, Notation.COMMA::exact, isAbsolute).ofNumbers();
     }
     return read(
         column,
@@ -120,8 +124,13 @@ public record TimeColumn(
     return new TimeColumn(column, times, isAbsolute, true, missing);
   }
 
-  /** Converts Unix times to seconds, whatever their unit. Other numbers stay as they are. */
+  /** Converts Unix times and whole serial dates to seconds. Other numbers stay as they are. */
   private TimeColumn ofNumbers() {
+    if (column.hasSerialDates() && column.areWhole()) {
+      double[] seconds =
+          Arrays.stream(times).map(day -> (day - SerialDates.EPOCH) * Dates.DAY).toArray();
+      return new TimeColumn(column, seconds, true, true, missing);
+    }
     double median = Arrays.stream(times).sorted().toArray()[times.length / 2];
     for (double unit : new double[] {1, 1e3, 1e6, 1e9}) {
       if (median >= UNIX * unit && median < 4 * UNIX * unit) {
@@ -179,8 +188,8 @@ public record TimeColumn(
     return rows.size() - rows.stream().map(row -> times[row]).distinct().count();
   }
 
-  /** The share of the steps between these rows that are not within half of the median step. */
-  double unevenShare(List<List<Integer>> series) {
+  /** The share of the steps between these rows that differ from the median by over a tolerance. */
+  double unevenShare(List<List<Integer>> series, double tolerance) {
     double[] steps =
         series.stream()
             .flatMapToDouble(
@@ -191,7 +200,7 @@ public record TimeColumn(
             .sorted()
             .toArray();
     return Arrays.stream(steps)
-        .map(step -> Math.abs(step / steps[steps.length / 2] - 1) > 0.5 ? 1 : 0)
+        .map(step -> Math.abs(step / steps[steps.length / 2] - 1) > tolerance ? 1 : 0)
         .average()
         .orElse(0);
   }

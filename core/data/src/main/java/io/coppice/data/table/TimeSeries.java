@@ -30,7 +30,7 @@ public final class TimeSeries {
   private static final double FEW_REPEATS = 0.1;
 
   /** A series is irregular if more of its steps are far from the usual one. Fewer are pauses. */
-  private static final double MAX_UNEVEN = 1 / 3.0;
+  static final double MAX_UNEVEN = 1 / 3.0;
 
   /** With a larger share of duplicate rows, a window's timing is noticeably wrong. */
   private static final double FEW_DUPLICATES = 0.01;
@@ -46,6 +46,7 @@ public final class TimeSeries {
   private final int window;
   private List<List<Integer>> series;
   private boolean hasRestarts;
+  private boolean isShuffled;
 
   private TimeSeries(Table table, List<List<Integer>> files) {
     this.table = table;
@@ -70,9 +71,16 @@ public final class TimeSeries {
         .filter(column -> column.role() == ColumnRole.TOGETHER || areLong(by(column)))
         .findFirst()
         .ifPresent(this::divideBy);
+    if (table.time().isEmpty()) {
+      table.unorderedTimes().forEach(time -> findShuffled(time, names, label));
+    }
     if (table.time().isPresent()) {
       separateSimultaneous(table.time().get(), names, label);
       order(table.time().get(), label);
+      table.unorderedTimes().stream()
+          .filter(other -> series.stream().allMatch(rows -> rising(rows, other).size() == 1))
+          .filter(other -> !repeatTimes(other, series) && mayBeClock(other))
+          .forEach(table::addClock);
     }
     notes.warnIf(
         tooShort(series) > 0,
@@ -88,6 +96,47 @@ public final class TimeSeries {
       label.column().ifPresent(this::noteSkippedEvents);
     }
     return series;
+  }
+
+  /** Takes a plain time that is out of order for the clock, unless it seems to hold durations. */
+  private void findShuffled(TimeColumn time, List<Column> names, LabelColumn label) {
+    if (isShuffled) {
+      return;
+    }
+    Column column = time.column();
+    List<Column> others = features(label).filter(c -> c != column && c.isNumber()).toList();
+    Optional<Column> machines = separator(time, names, label);
+    boolean isClock =
+        (column.role() == ColumnRole.DATES && column.isNumber())
+            || new ShuffledTimes(time, others).isClockOf(machines.map(this::by).orElse(series));
+    if (isClock && mayBeClock(time)) {
+      isShuffled = true;
+      table.addClock(time);
+    } else if (column.role() == ColumnRole.VALUES
+        && column.declared().isEmpty()
+        && !ColumnRole.isCounter(column.title())
+        && !table.isHidden(column.title())
+        && !table.mapping().isForNewRows()) {
+      notes.warnItem(
+          "clock-as-input",
+          "These columns do not rise from row to row, so they are inputs, and do not order the rows: %s. If one is the clock, sort the table by it. If it holds durations, add 'keep: [COLUMN]' to data.yaml.",
+          column.title());
+    }
+  }
+
+  /** A column that was agreed on as durations stays so, or one new row could reorder all others. */
+  private boolean mayBeClock(TimeColumn time) {
+    Column column = time.column();
+    return maySort(time)
+        && (column.agreed().isEmpty()
+            || column.role() != ColumnRole.VALUES
+            || column.declared().isPresent()
+            || ColumnRole.isCounter(column.title())
+            || table.isHidden(column.title()));
+  }
+
+  private boolean maySort(TimeColumn time) {
+    return table.corrections().allow("the order by " + time.column().title());
   }
 
   private Stream<Column> features(LabelColumn label) {
@@ -176,21 +225,21 @@ public final class TimeSeries {
     return 2 * tooShort(parts) <= parts.size();
   }
 
-  private static boolean repeatTimes(TimeColumn time, List<List<Integer>> parts) {
+  static boolean repeatTimes(TimeColumn time, List<List<Integer>> parts) {
     return parts.stream().mapToLong(time::repeats).sum()
         > FEW_REPEATS * parts.stream().mapToInt(List::size).sum();
   }
 
   /**
-   * If many rows share a timestamp, splits the series by a column that separates them. That column
-   * must identify machines, whatever its title.
+   * If many rows share a timestamp, finds a column that separates them. That column must identify
+   * machines, whatever its title.
    */
-  private void separateSimultaneous(TimeColumn time, List<Column> names, LabelColumn label) {
+  private Optional<Column> separator(TimeColumn time, List<Column> names, LabelColumn label) {
     // Count series instead of rows, so that one person with many rows cannot change the windows of
     // others.
     if (2 * series.stream().filter(rows -> repeatTimes(time, List.of(rows))).count()
         <= series.size()) {
-      return;
+      return Optional.empty();
     }
     Stream<Column> words =
         features(label)
@@ -199,10 +248,13 @@ public final class TimeSeries {
                 column ->
                     ColumnRole.mayName(column.title())
                         || !(column.isNumber() || time.hasOnlyDays()));
-    Optional<Column> found =
-        Stream.concat(names.stream(), words)
-            .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
-            .findFirst();
+    return Stream.concat(names.stream(), words)
+        .filter(column -> areLong(by(column)) && !repeatTimes(time, by(column)))
+        .findFirst();
+  }
+
+  private void separateSimultaneous(TimeColumn time, List<Column> names, LabelColumn label) {
+    Optional<Column> found = separator(time, names, label);
     if (found.isEmpty()) {
       return;
     }
@@ -254,7 +306,7 @@ public final class TimeSeries {
           time.column().name(),
           PIVOT);
     }
-    if (time.unevenShare(series) > MAX_UNEVEN && !table.mapping().isForNewRows()) {
+    if (time.unevenShare(series, TimeColumn.JITTER) > MAX_UNEVEN && !table.mapping().isForNewRows()) {
       notes.add(irregular(time));
     }
   }
@@ -296,17 +348,22 @@ public final class TimeSeries {
     List<Integer> rows =
         2 * (rising(found, time).size() - 1) >= found.size() ? found.reversed() : found;
     List<List<Integer>> parts = rising(rows, time);
-    if (!time.isAbsolute() || (repeatTimes(time, List.of(rows)) && areLong(parts))) {
+    if (parts.size() == 1 || (repeatTimes(time, List.of(rows)) && areLong(parts))) {
       return parts;
     }
     List<Integer> sorted =
         rows.stream().sorted(Comparator.comparing(row -> time.times()[row])).toList();
-    // A late row or block makes three jumps. Even steps show that the parts are one recording.
+    // Even steps show that the parts are one recording. Otherwise a plain number has restarted.
+    double uneven = time.unevenShare(List.of(sorted), TimeColumn.JITTER);
+    boolean isOne = (uneven == 0 && time.repeats(rows) == 0) || (isShuffled && !areLong(parts));
+    if (!time.isAbsolute() && !(isOne && maySort(time))) {
+      return parts;
+    }
+    // A late row or block makes three jumps.
     if (!hasRestarts
-        && parts.size() > 1
         && areLong(parts)
         && jumps(rows, sorted) > 3L * parts.size() + window
-        && time.unevenShare(List.of(sorted)) > FEW_REPEATS) {
+        && uneven > FEW_REPEATS) {
       hasRestarts = true;
       notes.warn(
           "restarting-clock",

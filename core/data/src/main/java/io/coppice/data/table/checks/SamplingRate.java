@@ -73,7 +73,7 @@ public final class SamplingRate {
         .toArray();
   }
 
-  /** A window's sampling interval; NaN if it is unknown, or the times are too coarse. */
+  /** A window's sampling interval; NaN if it is unknown. */
   private static double interval(TableSamples samples, int sample) {
     if (samples.length() == 1) {
       return Double.NaN;
@@ -86,6 +86,6 @@ public final class SamplingRate {
     int last = samples.lastRow(sample);
     return IntStream.range(first, last).allMatch(row -> times[row] < times[row + 1])
         ? (times[last] - times[first]) / (last - first)
-        : Double.NaN;
+        : samples.table().coarseInterval(last);
   }
 }

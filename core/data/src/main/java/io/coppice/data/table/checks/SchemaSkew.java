@@ -186,7 +186,7 @@ public final class SchemaSkew {
   public static List<Diagnostic> of(Table table, List<Feature> columns) {
     Notes warnings = new Notes();
     for (Feature feature : columns) {
-      Column column = table.column(feature.name());
+      Column column = table.corrections().undoFor(feature, table.column(feature.name()));
       if (column.role() == ColumnRole.PEOPLE) {
         warnings.warnItem(
             "identifying-columns",

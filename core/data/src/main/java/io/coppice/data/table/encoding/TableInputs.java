@@ -67,7 +67,7 @@ public record TableInputs(
             "%s is a feature of the run, so it cannot also divide the data among agents.",
             column.name());
       }
-      column = column.readAs(feature);
+      column = table.readAs(column, feature);
       columns.add(column);
       inputs.add(
           feature instanceof Feature.Category words

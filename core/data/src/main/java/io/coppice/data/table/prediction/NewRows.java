@@ -54,7 +54,7 @@ public final class NewRows {
                     !read.containsValue(column)
                         || (samples.length() > 1 && categories.contains(column)))
             .toList();
-    read.replaceAll((feature, column) -> column.readAs(feature));
+    read.replaceAll((feature, column) -> samples.table().readAs(column, feature));
   }
 
   /**

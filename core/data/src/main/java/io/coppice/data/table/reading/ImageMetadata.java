@@ -5,6 +5,7 @@ import io.coppice.data.image.Images;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.LabelColumn;
 import io.coppice.data.table.NamedPeople;
+import io.coppice.data.table.Reading;
 import io.coppice.data.table.Table;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -70,7 +71,8 @@ public final class ImageMetadata {
             .filter(column -> differsWithinAClass(column, samples))
             .toList();
     return Images.read(
-        samples, (kept, content) -> new NamedPeople(kept, content, Optional.of(table), names));
+            samples, (kept, content) -> new NamedPeople(kept, content, Optional.of(table), names))
+        .noting(table.notes().list().stream().filter(n -> n.code().equals(Reading.KEPT)).toList());
   }
 
   /**

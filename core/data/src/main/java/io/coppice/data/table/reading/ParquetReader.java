@@ -10,17 +10,16 @@ import dev.hardwood.reader.RowReader;
 import dev.hardwood.row.PqList;
 import dev.hardwood.row.PqStruct;
 import dev.hardwood.schema.SchemaNode;
+import dev.hardwood.schema.SchemaNode.GroupNode;
 import dev.hardwood.schema.SchemaNode.PrimitiveNode;
 import io.coppice.common.Failures;
 import io.coppice.common.user.DataFormatException;
-import io.coppice.data.DataFiles;
 import io.coppice.data.image.ImageFile;
+import io.coppice.data.table.Corrections;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.TableOptions;
 import java.io.ByteArrayInputStream;
-import java.io.EOFException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
@@ -30,7 +29,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
@@ -48,13 +46,17 @@ final class ParquetReader {
   private static final String BYTES = "bytes";
 
   /**
-   * Silenced, or the library would log the CPU's features. The field keeps the logger and its level
-   * alive.
+   * Silenced, or the library would log the CPU's features and a damaged file's fields. The field
+   * keeps the logger and its level alive.
    */
   private static final Logger LIBRARY = Logger.getLogger("dev.hardwood");
 
+  /** The library's limit on the memory for a file's pages. By default, it allows the whole heap. */
+  static final String MEMORY_LIMIT = "hardwood.internal.maxWorkingSetBytes";
+
   static {
-    LIBRARY.setLevel(Level.WARNING);
+    LIBRARY.setLevel(Level.SEVERE);
+    System.setProperty(MEMORY_LIMIT, String.valueOf(Runtime.getRuntime().maxMemory() / 2));
   }
 
   /**
@@ -71,13 +73,13 @@ final class ParquetReader {
      *
      * @throws DataFormatException if there are more or fewer than in other rows
      */
-    void addTo(List<Object> row, RowReader rows, String place) {
+    void addTo(List<Object> row, RowReader rows, String place, Cells cells) {
       int before = row.size();
       Object value = position < 0 ? null : rows.getValue(position);
       if (value == null) {
         row.addAll(Collections.nCopies(names.size(), null));
       } else {
-        ParquetReader.addTo(row, isUnsigned() ? unsigned(value) : value);
+        cells.addTo(row, value, node, false);
       }
       int count = row.size() - before;
       if (count != names.size()) {
@@ -91,56 +93,58 @@ final class ParquetReader {
         row.set(before, classes.get(number.intValue()));
       }
     }
+  }
 
-    private boolean isUnsigned() {
+  /** Turns the library's values into cells. It returns raw bytes, and all integers with a sign. */
+  private record Cells(Path file, Corrections corrections) {
+
+    /**
+     * @param node the value's type, or that of the list around it
+     * @param isNested whether the value is part of a list or struct
+     */
+    void addTo(List<Object> row, Object value, SchemaNode node, boolean isNested) {
+      switch (value) {
+        case PqStruct group -> {
+          for (int i = 0; i < group.getFieldCount(); i++) {
+            addTo(row, group.getValue(i), ((GroupNode) node).children().get(i), true);
+          }
+        }
+        case PqList list -> {
+          PackedLimits.checkColumns(file, (long) row.size() + list.size());
+          SchemaNode element =
+              node instanceof GroupNode group && group.isList() ? group.getListElement() : node;
+          list.values().forEach(item -> addTo(row, item, element, true));
+        }
+        case byte[] bytes -> {
+          PackedLimits.checkCell(file, bytes.length);
+          String text = AvroRows.text(bytes); // Spark's strings are bytes, too
+          String first = new String(bytes, StandardCharsets.UTF_8);
+          row.add(text.equals(first) || allows("binary cells") ? text : first);
+        }
+        case String text -> {
+          PackedLimits.checkCell(file, text.length());
+          row.add(text);
+        }
+        case Number number when number.longValue() < 0 && isUnsigned(node) ->
+            row.add(!isNested || allows("unsigned numbers") ? unsigned(number) : number);
+        case null, default -> row.add(value);
+      }
+    }
+
+    private boolean allows(String what) {
+      return corrections.allow(what + " in " + file.getFileName());
+    }
+
+    private static boolean isUnsigned(SchemaNode node) {
       return node instanceof PrimitiveNode primitive
           && primitive.logicalType() instanceof LogicalType.IntType type
           && !type.isSigned();
     }
 
-    private static Object unsigned(Object value) {
-      return switch (value) {
-        case Integer number -> Integer.toUnsignedLong(number);
-        case Long number when number < 0 -> Long.toUnsignedString(number);
-        default -> value;
-      };
-    }
-  }
-
-  /**
-   * Stops an endless loop in the Parquet library. If a page claims more bytes than its column has,
-   * the library keeps reading 0 bytes. Its thread cannot be interrupted, so this wrapper fails the
-   * read.
-   */
-  private record Guarded(InputFile file, AtomicInteger emptyReads) implements InputFile {
-    private static final int MAX_EMPTY_READS = 100_000;
-
-    @Override
-    public ByteBuffer readRange(long offset, int length) throws IOException {
-      if (length == 0 && emptyReads.incrementAndGet() > MAX_EMPTY_READS) {
-        throw new EOFException();
-      }
-      return file.readRange(offset, length);
-    }
-
-    @Override
-    public void open() throws IOException {
-      file.open();
-    }
-
-    @Override
-    public long length() throws IOException {
-      return file.length();
-    }
-
-    @Override
-    public String name() {
-      return file.name();
-    }
-
-    @Override
-    public void close() throws IOException {
-      file.close();
+    private static Object unsigned(Number negative) {
+      return negative instanceof Integer number
+          ? Integer.toUnsignedLong(number)
+          : Long.toUnsignedString(negative.longValue());
     }
   }
 
@@ -152,13 +156,10 @@ final class ParquetReader {
    * @throws DataFormatException naming file, row and column of what is wrong
    */
   static void read(Path file, Table table) {
-    try (ParquetFileReader reader =
-            ParquetFileReader.open(new Guarded(InputFile.of(file), new AtomicInteger()));
-        RowReader rows = reader.rowReader()) {
+    try (ParquetFileReader reader = ParquetFileReader.open(InputFile.of(file))) {
+      PackedLimits.checkParquet(file, reader, table.options().ignore());
       long claimed = reader.getFileMetaData().numRows();
       List<SchemaNode> nodes = reader.getFileSchema().getRootNode().children();
-      DataFiles.checkSize(
-          file.toString(), (double) Float.BYTES * Math.max(1, nodes.size()) * claimed);
       Map<String, Object> samples =
           samples(reader, nodes.stream().filter(ParquetReader::mayHoldSeveral).toList());
       Optional<String> image =
@@ -166,6 +167,8 @@ final class ParquetReader {
               .map(SchemaNode::name)
               .filter(name -> isImage(samples.get(name)))
               .findFirst();
+      String description = reader.getFileMetaData().keyValueMetadata().getOrDefault(HUB, "{}");
+      JsonNode features = new ObjectMapper().readTree(description).path("info").path("features");
       List<Source> sources = new ArrayList<>();
       for (int i = 0; i < nodes.size(); i++) {
         String name = nodes.get(i).name();
@@ -173,12 +176,14 @@ final class ParquetReader {
             table.options().ignore().contains(name) && !(nodes.get(i) instanceof PrimitiveNode);
         if (!image.equals(Optional.of(name))) {
           Object sample = isIgnored ? null : samples.get(name);
-          sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, reader, table));
+          sources.add(source(nodes.get(i), isIgnored ? -1 : i, sample, features, table));
         }
       }
-      if (read(file, rows, claimed, image, sources, table) != claimed || rows.hasNext()) {
-        throw new DataFormatException(
-            "%s is damaged: it says that it has %,d rows, but has more or fewer.", file, claimed);
+      try (RowReader rows = reader.rowReader()) {
+        if (read(file, rows, claimed, image, sources, table) != claimed || rows.hasNext()) {
+          throw new DataFormatException(
+              "%s is damaged: it says that it has %,d rows, but has more or fewer.", file, claimed);
+        }
       }
     } catch (FileSystemException e) {
       throw DataFormatException.unreadable(file.toString(), e);
@@ -187,6 +192,9 @@ final class ParquetReader {
     } catch (IOException | RuntimeException e) {
       // The library reads ahead in threads of its own, so only the cause tells what went wrong.
       Throwable cause = Failures.root(e);
+      if (String.valueOf(cause.getMessage()).contains(MEMORY_LIMIT)) {
+        throw DataFormatException.tooLarge(file.toString(), null);
+      }
       throw cause instanceof OutOfMemoryError memory
           ? DataFormatException.tooLarge(file.toString(), memory)
           : new DataFormatException(
@@ -205,8 +213,12 @@ final class ParquetReader {
   }
 
   /** The first value of each column that is not empty. */
-  private static Map<String, Object> samples(ParquetFileReader reader, List<SchemaNode> nodes) {
+  private static Map<String, Object> samples(ParquetFileReader reader, List<SchemaNode> nodes)
+      throws IOException {
     Map<String, Object> samples = new HashMap<>();
+    if (nodes.isEmpty()) {
+      return samples;
+    }
     try (RowReader rows = reader.rowReader()) {
       long left = reader.getFileMetaData().numRows();
       while (left-- > 0 && samples.size() < nodes.size() && rows.hasNext()) {
@@ -232,18 +244,15 @@ final class ParquetReader {
 
   /** Describes a column, with any class names from the Hugging Face metadata. */
   private static Source source(
-      SchemaNode node, int position, Object sample, ParquetFileReader reader, Table table)
-      throws IOException {
-    String description = reader.getFileMetaData().keyValueMetadata().getOrDefault(HUB, "{}");
-    JsonNode feature =
-        new ObjectMapper().readTree(description).path("info").path("features").path(node.name());
+      SchemaNode node, int position, Object sample, JsonNode features, Table table) {
+    JsonNode feature = features.path(node.name());
     if (feature.path("_type").asText().equals("ClassLabel")) {
       table.mark(node.name());
     }
     return new Source(
         node,
         position,
-        names(node.name(), sample).toList(),
+        names(node.name(), sample).limit(PackedLimits.MAX_PARQUET_COLUMNS + 1L).toList(),
         feature.path("names").valueStream().map(JsonNode::asText).toList());
   }
 
@@ -264,19 +273,6 @@ final class ParquetReader {
     };
   }
 
-  private static void addTo(List<Object> row, Object value) {
-    switch (value) {
-      case PqStruct group -> {
-        for (int i = 0; i < group.getFieldCount(); i++) {
-          addTo(row, group.getValue(i));
-        }
-      }
-      case PqList list -> list.values().forEach(item -> addTo(row, item));
-      case byte[] text -> row.add(new String(text, StandardCharsets.UTF_8)); // Spark's strings
-      case null, default -> row.add(value);
-    }
-  }
-
   /**
    * Adds rows to the table, and returns how many it read. It stops at {@code most}, because a
    * damaged file may yield rows forever.
@@ -287,8 +283,11 @@ final class ParquetReader {
       long most,
       Optional<String> image,
       List<Source> sources,
-      Table table) {
+      Table table)
+      throws IOException {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
+    PackedLimits.checkColumns(file, names.size());
+    Cells converter = new Cells(file, table.corrections());
     table.begin(file, file + ": row ", names);
     List<Object> cells = new ArrayList<>();
     int row = 1;
@@ -297,7 +296,7 @@ final class ParquetReader {
       cells.clear();
       String place = file + ": row " + row;
       for (Source source : sources) {
-        source.addTo(cells, rows, place);
+        source.addTo(cells, rows, place, converter);
       }
       if (table.skipsDeleted(cells::get)) {
         continue;

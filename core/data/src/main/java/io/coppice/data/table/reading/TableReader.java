@@ -157,7 +157,7 @@ public final class TableReader {
         file.toString().matches(JSON)
             ? Optional.of(new JsonRows(file, fields, options.agreed().isPresent()))
             : ExcelSheet.isOne(file)
-                ? Optional.of(ExcelSheet.first(file, table.notes()))
+                ? Optional.of(ExcelSheet.first(file, table))
                 : Optional.empty();
     List<FileFormat> agreed =
         options.agreed().stream()
