@@ -1,9 +1,11 @@
 package io.coppice.data.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.Dataset;
+import io.coppice.data.Feature;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -14,9 +16,11 @@ import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
@@ -26,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests use later rows, and windows run forwards within one machine. The column x counts the steps.
@@ -38,7 +43,9 @@ class TimeTest {
     var time = LocalDateTime.of(2025, 12, 20, 0, 0).plusHours(5L * step).atZone(ZoneOffset.UTC);
     return switch (pattern) {
       case "epoch" -> String.valueOf(1_770_000_000_000L + step);
+      case "serial" -> String.valueOf(46_023 + step);
       case "counter" -> String.valueOf(step / 8.0);
+      case "duration" -> String.valueOf(Math.exp(step / 20.0) + step % 3);
       default -> time.format(DateTimeFormatter.ofPattern(pattern, Locale.US));
     };
   }
@@ -109,7 +116,8 @@ class TimeTest {
     "when, d-MMM-yyyy HH:mm, 37",
     "day;clock, yyyyMMdd;HH:mm, 37",
     "logged, epoch, 37",
-    "Time (s), counter, 199"
+    "Time (s), counter, 199",
+    "visit_date, serial, 37"
   })
   void rowsAreTestedAndCutInTheOrderOfTime(String title, String pattern, int stride)
       throws IOException {
@@ -174,7 +182,7 @@ class TimeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"time, counter", "born, yyyy-MM-dd"})
+  @CsvSource({"time, duration", "born, yyyy-MM-dd"})
   void durationsAndBirthdaysOrderNothing(String title, String pattern) throws IOException {
     write(
         "a.csv",
@@ -182,6 +190,132 @@ class TimeTest {
         200,
         i -> time(i * 77 % 200, pattern) + "," + i + ".5," + i % 2);
     assertThat(steps(windows())).isEqualTo(range(0, 200));
+  }
+
+  private static List<Integer> shuffled(int rows) {
+    List<Integer> order = new ArrayList<>(range(0, rows));
+    Collections.shuffle(order, new Random(1));
+    return order;
+  }
+
+  private static List<String> inputs(Dataset data) {
+    return data.spec().columns().stream().map(Feature::name).toList();
+  }
+
+  /** The machines share their times, or each has a clock of its own. */
+  @ParameterizedTest
+  @CsvSource({
+    "time, 1, 0, 1, 0",
+    "t_ms, 3, 0, 20, 0",
+    "Time (s), 3, 77.7, 0.01, 0.003",
+    "millis, 12, 5000, 20, 5"
+  })
+  void aShuffledSeriesIsSortedByAPlainNumber(
+      String title, int machines, double offset, double interval, double jitter)
+      throws IOException {
+    List<Integer> order = shuffled(80 * machines);
+    Random random = new Random(2);
+    write(
+        "a.csv",
+        "machine," + title + ",x,label",
+        order.size(),
+        i -> {
+          int machine = order.get(i) / 80;
+          int step = order.get(i) % 80;
+          double time = machine * offset + step * interval + jitter * random.nextDouble();
+          return "M0%d,%s,%d.5,%d".formatted(machine, time, step, i % 2);
+        });
+    Dataset data = windows();
+    assertThat(steps(data)).isEqualTo(range(0, order.size()).stream().map(i -> i % 80).toList());
+    assertThat(inputs(data)).containsExactly("x");
+    assertThat(data.spec().interval().orElseThrow()).isCloseTo(interval, withinPercentage(5));
+    assertThat(data.notes()).noneMatch(Diagnostic::isWarning);
+  }
+
+  @Test
+  void unevenTimesAreSortedIfThatMakesAMeasurementSmooth() throws IOException {
+    List<Integer> order = shuffled(200);
+    IntFunction<String> row = step -> step * step * step + "," + step + ".5," + step % 2;
+    write("a.csv", "time,x,label", 200, i -> row.apply(order.get(i)));
+    assertThat(steps(windows())).isEqualTo(range(0, 200));
+    assertThat(inputs(windows())).containsExactly("x");
+  }
+
+  @Test
+  void aShuffledCounterOrdersTheRowsAndASecondClockIsNoInput() throws IOException {
+    List<Integer> order = shuffled(200);
+    write(
+        "a.csv",
+        "machine,cycle,uptime,x,label",
+        200,
+        i -> "M0%d,%d,%2$d0,%2$d.5,%d".formatted(order.get(i) / 40, order.get(i) % 40, i % 2));
+    assertThat(steps(windows())).isEqualTo(range(0, 200).stream().map(i -> i % 40).toList());
+    assertThat(inputs(windows())).containsExactly("cycle", "x");
+  }
+
+  @Test
+  void blocksOfOneRecordingAreSortedButARestartDividesIt() throws IOException {
+    IntUnaryOperator step = i -> i / 20 * 3 % 10 * 20 + i % 20;
+    write(
+        "a.csv",
+        "time,x,label",
+        200,
+        i -> step.applyAsInt(i) + "," + step.applyAsInt(i) + ".5," + i % 2);
+    assertThat(steps(windows())).isEqualTo(range(0, 200));
+
+    write("a.csv", "time,x,label", 160, i -> (i < 80 ? 5000 + i : i) + "," + i + ".5," + i % 2);
+    assertThat(steps(windows())).isEqualTo(range(0, 160));
+  }
+
+  @Test
+  void agreedDurationsNeverBecomeAClockAndAnAgreedClockStaysOne() throws IOException {
+    IntFunction<String> durations = i -> time(i * 77 % 200, "duration") + "," + i + ".5," + i % 2;
+    IntFunction<String> clock = i -> i * 77 % 200 + "," + i * 77 % 200 + ".5," + i % 2;
+    write("a.csv", "time,x,label", 200, durations);
+    assertThat(windows().notes()).map(Diagnostic::code).contains("clock-as-input");
+    Optional<AgreedSchema> onDurations = AgreedSchema.of(windows(), true);
+    write("a.csv", "time,x,label", 200, clock);
+    Optional<AgreedSchema> onClock = AgreedSchema.of(windows(), true);
+    assertThat(steps(Datasets.openAs(directory, onDurations))).startsWith(0, 77, 154);
+
+    write("a.csv", "time,x,label", 200, durations);
+    assertThat(steps(Datasets.openAs(directory, onClock)).subList(0, 3)).doesNotContain(1, 2);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "visit_date, 46023, 1, true",
+    "AdmissionDate, 46023, 0.37, true",
+    "Aufnahmedatum, 44000, 7, true",
+    "created_at, 46023, 1, true",
+    "Timestamp, 46023, 0.01, true",
+    "visit_date, 100, 1, false",
+    "income, 46023, 1, false",
+    "income_to_date, 40000, 30, false",
+    "amount_due, 46023, 1, false",
+    "salary_update, 40000, 30, false",
+    "cost_per_visit, 46023, 1, false",
+    "start, 20000, 300, false"
+  })
+  void serialDatesAreNamedAndAreNoInput(String title, int first, double step, boolean areDates)
+      throws IOException {
+    write(
+        "a.csv",
+        title + ",x,label",
+        200,
+        i -> (first + i * 37 % 97 * step) + "," + i + ".5," + i % 2);
+    Dataset data = parts().train();
+    assertThat(inputs(data).contains(title)).isEqualTo(!areDates);
+    assertThat(data.proposal().notes().toString().contains(title + " (holds dates"))
+        .isEqualTo(areDates);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"keep: [visit_date]", "schema: {visit_date: number}"})
+  void serialDatesStayAnInputOnRequest(String option) throws IOException {
+    write("a.csv", "visit_date,x,label", 200, i -> (46_023 + i % 97) + "," + i + ".5," + i % 2);
+    Files.writeString(directory.resolve("data.yaml"), option);
+    assertThat(inputs(parts().train())).contains("visit_date");
   }
 
   @Test

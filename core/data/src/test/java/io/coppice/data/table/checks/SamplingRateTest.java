@@ -1,6 +1,7 @@
 package io.coppice.data.table.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
@@ -61,6 +62,27 @@ class SamplingRateTest {
         .containsOnly(Optional.of(0.01));
   }
 
+  /** Each recording begins within a second, and has a pause. */
+  private Dataset roundedToSeconds(long millis) throws IOException {
+    return recorded(row -> (300 + millis * row + (row > 55 ? 60_000 : 0)) / 1000 * 1000);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "100, 100, false",
+    "400, 400, false",
+    "100, 200, true",
+    "200, 50, true",
+    "1000, 500, true"
+  })
+  void timesThatAreRoundedToSecondsStillShowTheRate(long trained, long millis, boolean warns)
+      throws IOException {
+    DataSpec model = roundedToSeconds(trained).spec();
+    assertThat(model.interval().orElseThrow()).isCloseTo(trained / 1000.0, withinPercentage(5));
+    assertWarns(model, roundedToSeconds(millis), warns);
+    assertWarns(recorded(row -> trained * row).spec(), roundedToSeconds(millis), warns);
+  }
+
   @Test
   void irregularEventsHaveNoInterval() throws IOException {
     assertThat(recorded(row -> 1000L * row * row).spec().interval()).isEmpty();
@@ -70,8 +92,10 @@ class SamplingRateTest {
   @CsvSource({"10, false", "20, true", "8, true"})
   void anotherRateWarnsAPartnerAndMarksEachPrediction(long millis, boolean warns)
       throws IOException {
-    DataSpec model = recorded(row -> 10L * row).spec();
-    Dataset other = recorded(row -> millis * row);
+    assertWarns(recorded(row -> 10L * row).spec(), recorded(row -> millis * row), warns);
+  }
+
+  private static void assertWarns(DataSpec model, Dataset other, boolean warns) {
     NewRows rows = new NewRows(TableSamples.of(other).orElseThrow(), model);
 
     for (List<Diagnostic> notes : List.of(other.preprocess(model).notes(), rows.warnings(0))) {

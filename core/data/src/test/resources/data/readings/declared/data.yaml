@@ -1,0 +1,2 @@
+window: 4
+schema: {time: date}
