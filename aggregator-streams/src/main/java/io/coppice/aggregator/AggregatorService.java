@@ -105,6 +105,7 @@ public final class AggregatorService implements Service {
   private final String topicPrefix;
   private final KafkaStreams streams;
   private final Telemetry telemetry;
+  private final KafkaPacing pacing;
   private final Admin admin;
   private final CountDownLatch closing = new CountDownLatch(1);
 
@@ -116,8 +117,11 @@ public final class AggregatorService implements Service {
   private final GroupMembershipOperation whenClosed;
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
 
-  /** Whether this instance has ever had its share of the work, with its state restored. */
+  /** Whether this instance has ever had its share of the work, with its stores restored. */
   private volatile boolean hasRun;
+
+  /** Whether the tasks of that share have also finished their start. */
+  private volatile boolean hasStarted;
 
   /**
    * Creates an instance; {@link #start} starts it.
@@ -134,6 +138,7 @@ public final class AggregatorService implements Service {
             ? GroupMembershipOperation.REMAIN_IN_GROUP
             : GroupMembershipOperation.LEAVE_GROUP;
     this.telemetry = new Telemetry(meters);
+    this.pacing = new KafkaPacing(config.threads(), telemetry.fences());
     Properties settings = settings(config);
     settings.put(
         StreamsConfig.topicPrefix(TopicConfig.MAX_MESSAGE_BYTES_CONFIG), partitions.recordBytes());
@@ -147,17 +152,19 @@ public final class AggregatorService implements Service {
             serdes,
             partitions,
             () -> new KafkaHistory(cluster, admin, config.applicationId()),
+            pacing,
             telemetry);
     try {
       boolean isOnDisk = config.stateDirectory().isPresent();
-      this.streams =
-          new KafkaStreams(AggregatorTopology.build(new Topology(), setup, isOnDisk), settings);
+      Topology topology = AggregatorTopology.build(new Topology(), setup, isOnDisk);
+      this.streams = new KafkaStreams(topology, settings, pacing);
     } catch (RuntimeException e) {
       admin.close(Duration.ZERO);
       throw e;
     }
     telemetry.instance(
-        () -> streams.state() == KafkaStreams.State.RUNNING, partitions.shardPartitions());
+        () -> streams.state() == KafkaStreams.State.RUNNING && !pacing.isHolding(),
+        partitions.shardPartitions());
     streams.setUncaughtExceptionHandler(this::onFailure);
     streams.setStateListener(
         (now, before) -> {
@@ -263,7 +270,10 @@ public final class AggregatorService implements Service {
         .ifPresent(cause -> faults.add("The aggregator has stopped: " + cause));
     faults.addAll(probe.faults());
     boolean alive = failure.get() == null && !state.hasStartedOrFinishedShuttingDown();
-    boolean hasWork = hasRun && state.isRunningOrRebalancing();
+    if (hasRun && !pacing.isHolding()) {
+      hasStarted = true;
+    }
+    boolean hasWork = hasStarted && state.isRunningOrRebalancing();
     return new Health(
         alive, alive && hasWork && faults.isEmpty(), Map.of("state", state.name()), faults);
   }
@@ -283,6 +293,7 @@ public final class AggregatorService implements Service {
         CloseOptions.timeout(CLOSE_TIMEOUT).withGroupMembershipOperation(whenClosed))) {
       log.warn("The aggregator has not stopped within {} s", CLOSE_TIMEOUT.toSeconds());
     }
+    pacing.close();
     admin.close(Duration.ZERO);
   }
 

@@ -124,6 +124,7 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
                     serdes,
                     new Sizing(1, 1, Optional.empty()),
                     () -> log,
+                    new TestPacing(),
                     new Telemetry(figures)),
                 /* isOnDisk= */ true),
             settings,

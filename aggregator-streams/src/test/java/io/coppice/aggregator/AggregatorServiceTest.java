@@ -48,6 +48,7 @@ class AggregatorServiceTest {
                     new LogSerdes(new InMemoryRegistry()),
                     Sizing.DEFAULT,
                     MemoryLog::new,
+                    new TestPacing(),
                     new Telemetry(new SimpleMeterRegistry())),
                 /* isOnDisk= */ true)
             .describe();

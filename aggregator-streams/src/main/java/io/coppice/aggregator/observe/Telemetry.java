@@ -40,6 +40,7 @@ public final class Telemetry {
   private final Counter threadsReplaced;
   private final Counter rebuilds;
   private final Backoff backoff = new Backoff();
+  private final Fences fences = new Fences(this::now);
 
   /** Where a task failed last; null once it got past that place. */
   private volatile String failedAt;
@@ -136,13 +137,18 @@ public final class Telemetry {
     return backoff.nextPause();
   }
 
+  public Fences fences() {
+    return fences;
+  }
+
   /**
-   * Returns one sentence for a failure that is being retried, and one for each round that cannot
-   * close. Empty if all is well.
+   * Returns one sentence for a failure that is being retried, one for repeated fencing, and one for
+   * each round that cannot close. Empty if all is well.
    */
   public List<String> faults() {
     Stream<String> stuck = Stream.ofNullable(backoff.isFailing() ? failure : null);
-    return Stream.concat(stuck, faults.values().stream()).toList();
+    return Stream.concat(Stream.concat(stuck, fences.fault().stream()), faults.values().stream())
+        .toList();
   }
 
   void fault(String key, String sentence) {

@@ -5,7 +5,6 @@ import static io.coppice.aggregator.records.UnusableRecordException.unusable;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.observe.RoundMeters;
-import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.task.Ledgers;
@@ -123,8 +122,16 @@ public final class RoundCoordinator extends TaskProcessor {
   @Override
   protected void open() {
     meters = setup.telemetry().rounds(id -> runStore.definition(id));
-    context.schedule(
-        Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, now -> meters.forgetFinishedRuns());
+  }
+
+  @Override
+  protected void sweep() {
+    meters.forgetFinishedRuns();
+  }
+
+  @Override
+  protected void started() {
+    tickNow();
   }
 
   @Override
@@ -134,18 +141,19 @@ public final class RoundCoordinator extends TaskProcessor {
     searchedUpTo.clear();
     alarms.values().forEach(alarm -> alarm.timer.cancel());
     alarms.clear();
-    runStore
-        .progress()
-        .forEach(
-            (runId, progress) -> {
-              meters.found(runId, progress);
-              setAlarm(runId, progress, Long.MAX_VALUE); // tick now to learn the brokers' time
-            });
+    runStore.progress().forEach(meters::found);
+    tickNow();
+  }
+
+  /** Learns the brokers' time for all runs that have a deadline. */
+  private void tickNow() {
+    runStore.progress().forEach((runId, progress) -> setAlarm(runId, progress, Long.MAX_VALUE));
   }
 
   @Override
   public void close() {
     super.close();
+    alarms.values().forEach(alarm -> alarm.timer.cancel());
     if (meters != null) {
       meters.close();
     }
@@ -434,6 +442,9 @@ public final class RoundCoordinator extends TaskProcessor {
    * @param at the time by the brokers' clock
    */
   private void setAlarm(String runId, RunProgress progress, long at) {
+    if (isRestoring()) {
+      return;
+    }
     Long roundDeadline = progress.getDue() ? null : progress.getDeadlineAt();
     Long deadline = roundDeadline != null ? roundDeadline : progress.getPatienceEndsAt();
     Alarm alarm = alarms.get(runId);

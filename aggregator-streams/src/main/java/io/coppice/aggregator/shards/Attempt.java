@@ -50,8 +50,17 @@ final class Attempt {
     return summands.containsKey(shard);
   }
 
-  void add(Summand summand, TensorEncoding encoding) {
+  int size() {
+    return summands.size();
+  }
+
+  /** Adds a summand of a closed round, which needs no {@link #check}. */
+  void add(Summand summand) {
     summands.put(summand.shard(), summand);
+  }
+
+  void add(Summand summand, TensorEncoding encoding) {
+    add(summand);
     encodings.put(summand.shard(), encoding);
   }
 

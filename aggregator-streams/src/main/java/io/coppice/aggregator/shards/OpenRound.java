@@ -62,6 +62,10 @@ final class OpenRound {
     return Optional.ofNullable(accumulators.get(shard));
   }
 
+  int summands() {
+    return attempts.values().stream().mapToInt(Attempt::size).sum();
+  }
+
   /** Number of values in all sums. */
   long values() {
     return values;

@@ -4,11 +4,14 @@ import io.coppice.aggregator.records.StateCodec;
 import io.coppice.aggregator.state.Reference;
 import io.coppice.aggregator.task.TaskStore;
 import io.coppice.schemas.AggregateDigests;
+import io.coppice.schemas.LedgerEntry;
+import io.coppice.schemas.RoundClosed;
 import io.coppice.schemas.ShardKind;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.apache.avro.message.BinaryMessageDecoder;
 
@@ -18,7 +21,8 @@ import org.apache.avro.message.BinaryMessageDecoder;
  * the changelog.
  *
  * <p>Keys are text. {@code reference/RUN/ROUND/KIND/SHARD/OFFSET}, with hexadecimal numbers, sorts
- * in that order. The other keys are {@code closed/RUN} and {@code digests/RUN}.
+ * in that order. The other keys are {@code closed/RUN} and {@code digests/RUN}, and for a close that
+ * takes several transactions, {@code closing/RUN/ROUND/} and {@code written/RUN/ROUND/}.
  */
 record ReferenceStore(TaskStore store) {
 
@@ -27,6 +31,8 @@ record ReferenceStore(TaskStore store) {
   private static final String REFERENCES = "reference/";
   private static final String CLOSED = "closed/";
   private static final String DIGESTS = "digests/";
+  private static final String CLOSING = "closing/";
+  private static final String WRITTEN = "written/";
   private static final HexFormat HEX = HexFormat.of();
 
   /** Makes rounds, which start at -1, sort as text. */
@@ -39,13 +45,38 @@ record ReferenceStore(TaskStore store) {
     store.put(key(summand), StateCodec.encode(Reference.getEncoder(), summand.reference()));
   }
 
+  void delete(Summand summand) {
+    store.put(key(summand), null);
+  }
+
   /** Visits all references in the order of their keys. */
   void forEach(Consumer<Summand> action) {
     store.scan(REFERENCES).forEach((key, value) -> action.accept(summand(key, value)));
   }
 
   void deleteRound(RoundId round) {
-    store.scan(prefix(round)).keySet().forEach(key -> store.put(key, null));
+    store.scan(REFERENCES + path(round)).keySet().forEach(key -> store.put(key, null));
+    store.put(CLOSING + path(round), null);
+    store.put(WRITTEN + path(round), null);
+  }
+
+  void putClose(RoundId round, RoundClosed closed) {
+    LedgerEntry entry = new LedgerEntry(round.runId(), closed);
+    store.put(CLOSING + path(round), StateCodec.encode(LedgerEntry.getEncoder(), entry));
+  }
+
+  void putWritten(RoundId round, AggregateDigests digests) {
+    store.put(WRITTEN + path(round), StateCodec.encode(AggregateDigests.getEncoder(), digests));
+  }
+
+  /** Visits the unfinished closes, each with the digests of its written aggregates. */
+  void forEachClose(BiConsumer<RoundClosed, AggregateDigests> action) {
+    for (byte[] value : store.scan(WRITTEN).values()) {
+      AggregateDigests written = StateCodec.decode(AggregateDigests.getDecoder(), value);
+      byte[] close = store.get(CLOSING + path(new RoundId(written.getRunId(), written.getRound())));
+      action.accept(
+          (RoundClosed) StateCodec.decode(LedgerEntry.getDecoder(), close).getEvent(), written);
+    }
   }
 
   /** The last report of a run's aggregates. The coordinator asks for it after it lost its state. */
@@ -74,12 +105,13 @@ record ReferenceStore(TaskStore store) {
         CLOSED + round.runId(), ByteBuffer.allocate(Integer.BYTES).putInt(round.round()).array());
   }
 
-  private static String prefix(RoundId round) {
-    return REFERENCES + round.runId() + "/" + HEX.toHexDigits(round.round() + ROUND_SHIFT) + "/";
+  private static String path(RoundId round) {
+    return round.runId() + "/" + HEX.toHexDigits(round.round() + ROUND_SHIFT) + "/";
   }
 
   private static String key(Summand s) {
-    return prefix(s.round())
+    return REFERENCES
+        + path(s.round())
         + s.shard().kind().ordinal()
         + "/"
         + HEX.toHexDigits(s.shard().shard())

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.coppice.aggregator.observe.ShardMeters;
 import io.coppice.aggregator.observe.ShardMeters.Cause;
-import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.UnusableRecordException;
 import io.coppice.aggregator.state.Reference;
@@ -14,21 +13,14 @@ import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskProcessor;
 import io.coppice.aggregator.task.TaskSetup;
 import io.coppice.protocol.Fault;
-import io.coppice.protocol.LogTensors;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.ledger.LedgerEvent;
-import io.coppice.protocol.ledger.ModelRules;
-import io.coppice.protocol.ledger.PartitionShards;
 import io.coppice.protocol.ledger.Phase;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.ledger.ShardValues;
-import io.coppice.protocol.log.LogRecord;
-import io.coppice.schemas.AggregateDigest;
 import io.coppice.schemas.AggregateDigests;
 import io.coppice.schemas.AggregateShard;
 import io.coppice.schemas.ContentDigest;
-import io.coppice.schemas.Contribution;
-import io.coppice.schemas.Contributor;
 import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.RejectReason;
@@ -41,17 +33,16 @@ import io.coppice.schemas.UpdateChecked;
 import io.coppice.schemas.UpdateShard;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
-import java.util.Iterator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import org.apache.avro.specific.SpecificRecord;
-import org.apache.kafka.streams.processor.PunctuationType;
 import org.apache.kafka.streams.processor.api.Record;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +63,12 @@ import org.slf4j.LoggerFactory;
  *
  * The round coordinator decides which updates count. So a sum may have a summand too many (a
  * rejected update) or too few (no space, or a second attempt). RoundClosed names the contributors
- * and their submissions. If a sum does not have exactly those, it is computed again.
+ * and their submissions. If a sum does not have exactly those, it is computed again, on
+ * another thread.
+ *
+ * A close usually ends in its own transaction. If it has to wait for that thread, or has too many
+ * aggregates, the store keeps the close and the digests so far, and wake-up records continue it.
+ * The coordinator gets the report with the last aggregate.
  */
 public final class ShardAggregator extends TaskProcessor {
 
@@ -98,9 +94,6 @@ public final class ShardAggregator extends TaskProcessor {
 
   private static final Logger log = LoggerFactory.getLogger(ShardAggregator.class);
 
-  /** Longer gaps of unwanted records are skipped instead of read. */
-  private static final long WORTH_A_SEEK = 64;
-
   /** The most that one shard adds to the report on its update. */
   private static final int BYTES_PER_DIGEST = 48;
 
@@ -108,6 +101,11 @@ public final class ShardAggregator extends TaskProcessor {
   private final long room;
 
   private final Map<RoundId, OpenRound> openRounds = new HashMap<>();
+
+  private final Map<RoundId, Closing> closings = new LinkedHashMap<>();
+
+  /** The closings that an error in Coppice has stopped. A restart tries them again. */
+  private final Set<RoundId> failed = new HashSet<>();
 
   /** The last closed round of each run. The next one probably has as many updates. */
   private final Map<String, RoundClosed> lastRounds = new HashMap<>();
@@ -117,6 +115,7 @@ public final class ShardAggregator extends TaskProcessor {
 
   private ReferenceStore references;
   private ShardMeters meters;
+  private Rereader rereader;
   private final ShardValues values = new ShardValues();
 
   private record AggregateId(String runId, int round, ShardKind kind, int shard) {
@@ -148,13 +147,20 @@ public final class ShardAggregator extends TaskProcessor {
   protected void open() {
     references = new ReferenceStore(store);
     meters = setup.telemetry().shards(partition);
-    context.schedule(
-        Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, now -> meters.forgetIdleRuns());
+    rereader = new Rereader(setup, partition, meters);
+    openRounds.clear();
+    failed.clear();
+  }
+
+  @Override
+  protected void sweep() {
+    meters.forgetIdleRuns();
   }
 
   @Override
   public void close() {
     super.close();
+    closings.values().forEach(Closing::cancel);
     if (meters != null) {
       meters.close();
     }
@@ -198,7 +204,7 @@ public final class ShardAggregator extends TaskProcessor {
     if (!repeated) {
       references.put(summand);
       Optional.ofNullable(shard.getSigned()).ifPresent(attempt::addValid);
-      accumulate(summand);
+      accumulate(summand, values);
       meters.taken(shard.getRunId(), message.value().length);
       meters.onHeap(openRounds.size(), valuesOnHeap());
     }
@@ -366,178 +372,116 @@ public final class ShardAggregator extends TaskProcessor {
   }
 
   private void close(RoundId id, RoundClosed closed, long at) throws UnusableRecordException {
-    PartitionShards own = PartitionShards.in(id.runId(), partition, partitions);
-    NavigableMap<ShardId, List<Summand>> summands;
+    Closing closing;
     try {
-      summands = summands(id, closed, own);
-    } catch (UnusableRecordException _) {
+      AggregateDigests none = new AggregateDigests(id.runId(), id.round(), partition, List.of(), 0);
+      OpenRound round = openRounds.getOrDefault(id, new OpenRound(partitions));
+      closing = new Closing(closed, none, round, partitions);
+    } catch (UnusableRecordException e) {
       // After offsets and store went back together, a close can overtake its updates.
-      readAhead(Topic.UPDATES).forEach(this::handle);
-      try {
-        summands = summands(id, closed, own);
-      } catch (UnusableRecordException e) {
-        log.error("{}", e.getMessage());
-        meters.cannotClose(id.runId(), id.round(), e.getMessage());
-        throw e;
+      if (!isRebuilding() && hasUnread(Topic.UPDATES)) {
+        postpone(new LedgerEntry(id.runId(), closed), at);
+        return;
       }
+      log.error("{}", e.getMessage());
+      meters.cannotClose(id.runId(), id.round(), e.getMessage());
+      throw e;
     }
-    Map<ShardId, Accumulator> sums = sums(id, closed, summands);
-    List<AggregateDigest> digests = new ArrayList<>();
-    summands.forEach(
-        (shard, parts) -> {
-          Summands list = list(id, shard, parts);
-          AggregateShard aggregate = aggregate(closed, list, sums.get(shard));
-          ByteBuffer digest = write(aggregate, list, at);
-          digests.add(new AggregateDigest(shard.kind(), shard.shard(), digest));
-        });
-    if (!digests.isEmpty()) {
-      int voided = (int) sums.values().stream().filter(sum -> sum.isVoid(closed)).count();
-      AggregateDigests made =
-          new AggregateDigests(id.runId(), id.round(), partition, digests, voided);
-      references.putDigests(made);
-      tell(DIGESTS, id.runId(), made, at);
-    } else {
-      references.deleteDigests(id.runId());
-    }
+    openRounds.remove(id);
     forget(id);
+    references.deleteDigests(id.runId());
+    closings.put(id, closing);
+    closing.reread(rereader);
+    if (isRebuilding()) {
+      skipWritten(closing);
+    } else if (closing.isSummed()) {
+      writeWhatFits(closing, at);
+    }
+    if (!saveOrReport(closing, at)) {
+      references.putClose(id, closed);
+    }
     lastRounds.put(id.runId(), closed);
-    context.commit(); // all agents wait for the aggregates
     meters.closed(id.runId(), id.round());
     meters.onHeap(openRounds.size(), valuesOnHeap());
   }
 
-  /**
-   * Writes an aggregate, unless the log already has it. Returns the digest of the aggregate in the
-   * log.
-   */
-  private ByteBuffer write(AggregateShard aggregate, Summands list, long at) {
-    AggregateId id = new AggregateId(aggregate);
-    if (written.containsKey(id)) {
-      return written.get(id);
-    }
-    byte[] key = LogKeys.shard(id.runId(), id.kind(), id.shard()).getBytes(UTF_8);
-    meters.written(id.runId(), aggregate.getValues().remaining());
-    sendEvidence(
-        id.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE, new Record<>(key, aggregate, at));
-    if (aggregate.getSummandsDigest().hasRemaining()) {
-      send(SUMMANDS, new Record<>(key, list, at));
-    }
-    return aggregate.getDigest();
-  }
-
-  private static Summands list(RoundId id, ShardId shard, List<Summand> parts) {
-    return new Summands(
-        id.runId(),
-        id.round(),
-        shard.kind(),
-        shard.shard(),
-        parts.stream().map(s -> new Contribution(s.reference().getAgentId(), s.offset())).toList());
-  }
-
-  /** The contributors' records for every shard of this partition, in the order of their offsets. */
-  private NavigableMap<ShardId, List<Summand>> summands(
-      RoundId id, RoundClosed closed, PartitionShards own) throws UnusableRecordException {
-    NavigableMap<ShardId, List<Summand>> summands = new TreeMap<>();
-    own.of(closed.getDeltaShards())
-        .forEach(k -> summands.put(new ShardId(ShardKind.DELTA, k), new ArrayList<>()));
-    own.of(closed.getImportanceShards())
-        .forEach(k -> summands.put(new ShardId(ShardKind.IMPORTANCE, k), new ArrayList<>()));
-    OpenRound round = openRounds.getOrDefault(id, new OpenRound(partitions));
-    for (var block : summands.entrySet()) {
-      for (Contributor sender : ModelRules.summands(closed)) {
-        AttemptId attempt = new AttemptId(sender.getAgentId(), sender.getSubmissionDigest());
-        Optional<Summand> summand = round.attempt(attempt).flatMap(a -> a.summand(block.getKey()));
-        block.getValue().add(summand.orElseThrow(() -> missing(id, block.getKey(), attempt)));
+  private void skipWritten(Closing closing) {
+    RoundId id = closing.id;
+    for (ShardId shard : List.copyOf(closing.due.keySet())) {
+      ByteBuffer digest =
+          written.get(new AggregateId(id.runId(), id.round(), shard.kind(), shard.shard()));
+      if (digest != null) {
+        closing.await(); // the report needs the sum, too
+        closing.written(shard, digest).forEach(references::delete);
       }
-      block.getValue().sort(Comparator.comparingLong(Summand::offset));
-      sameLength(block.getKey(), block.getValue());
-    }
-    return summands;
-  }
-
-  /**
-   * Creates the error for a close that names an update whose shard this partition lacks. The
-   * coordinator only names reported updates, so the close is not trusted and the round stays open.
-   */
-  private UnusableRecordException missing(RoundId id, ShardId shard, AttemptId attempt) {
-    return unusable(
-        RejectReason.INCOMPLETE,
-        "Round %d of run %s closed with agent %s, but partition %d never had its %s"
-            + " shard %d: the round coordinator and this aggregator do not agree.",
-        id.round(),
-        id.runId(),
-        attempt.agentId(),
-        partition,
-        shard.kind(),
-        shard.shard());
-  }
-
-  private static void sameLength(ShardId shard, List<Summand> parts)
-      throws UnusableRecordException {
-    if (parts.stream().map(part -> part.reference().getValueCount()).distinct().count() > 1) {
-      throw unusable(
-          RejectReason.WRONG_SHAPE,
-          "The contributors' %s shards %d have different numbers of values.",
-          shard.kind(),
-          shard.shard());
     }
   }
 
-  /**
-   * The sum of exactly these summands for every shard. Sums that are not on the heap are computed
-   * in one pass over the log.
-   */
-  private Map<ShardId, Accumulator> sums(
-      RoundId id, RoundClosed closed, NavigableMap<ShardId, List<Summand>> summands) {
-    OpenRound round = openRounds.getOrDefault(id, new OpenRound(partitions));
-    Map<ShardId, Accumulator> sums = new HashMap<>();
-    if (closed.getDropped() != null) {
-      summands.keySet().forEach(k -> sums.put(k, Accumulator.of(closed.getDropped(), k.shard())));
-      return sums;
+  @Override
+  protected Backlog backlog() {
+    Backlog backlog = Backlog.NONE;
+    for (Closing closing : closings.values()) {
+      if (!failed.contains(closing.id) && backlog != Backlog.READY) {
+        backlog = closing.isReady() ? Backlog.READY : Backlog.WAITING;
+      }
     }
-    NavigableMap<Long, Summand> again = new TreeMap<>();
-    summands.forEach(
-        (shard, parts) -> {
-          Optional<Accumulator> ready = round.accumulator(shard).filter(a -> a.holdsExactly(parts));
-          ready.ifPresentOrElse(
-              a -> sums.put(shard, a), () -> parts.forEach(s -> again.put(s.offset(), s)));
-        });
-    if (!again.isEmpty()) {
-      log.info(
-          "{}: reading {} records again, because the contributors differ from the sum",
-          id,
-          again.size());
-      reread(
-          Cause.CLOSE,
-          again,
-          s ->
-              sums.computeIfAbsent(s.shard(), shard -> new Accumulator(s, values.encoding()))
-                  .add(s, values));
-    }
-    return sums;
+    return backlog;
   }
 
-  private static AggregateShard aggregate(RoundClosed closed, Summands list, Accumulator sum) {
-    boolean isListApart = closed.getSummary() != null;
-    AggregateShard aggregate =
-        new AggregateShard(
-            list.getRunId(),
-            list.getRound(),
-            closed.getMaskVersion(),
-            list.getKind(),
-            list.getShard(),
-            list.getKind() == ShardKind.DELTA
-                ? closed.getDeltaShards()
-                : closed.getImportanceShards(),
-            LogTensors.aggregateEncoding(closed, list.getKind(), list.getShard()),
-            sum.size(),
-            sum.result(closed, list.getShard()),
-            ModelRules.totalWeight(closed),
-            isListApart ? List.of() : list.getContributions(),
-            ByteBuffer.allocate(0),
-            isListApart ? ContentDigest.of(list) : ByteBuffer.allocate(0));
-    aggregate.setDigest(ContentDigest.of(aggregate));
-    return aggregate;
+  @Override
+  protected void proceed(RawRecord wakeUp) {
+    for (RoundId id : List.copyOf(closings.keySet())) {
+      Closing closing = closings.get(id);
+      Step piece =
+          () -> {
+            writeWhatFits(closing, wakeUp.timestamp());
+            saveOrReport(closing, wakeUp.timestamp());
+          };
+      if (!failed.contains(id) && closing.isReady() && !attempt(wakeUp, piece)) {
+        failed.add(id);
+        meters.cannotClose(
+            id.runId(),
+            id.round(),
+            "An error in Coppice keeps round %d of run %s from its sums; see the log."
+                .formatted(id.round(), id.runId()));
+      }
+    }
+  }
+
+  /** Writes as many aggregates as the open transaction has room for. */
+  private void writeWhatFits(Closing closing, long at) {
+    closing.await();
+    while (!closing.due.isEmpty() && setup.pacing().claim(closing.bytes(closing.due.firstKey()))) {
+      ShardId shard = closing.due.firstKey();
+      Summands list = closing.list(shard);
+      AggregateShard aggregate = closing.aggregate(list);
+      byte[] key = LogKeys.shard(list.getRunId(), shard.kind(), shard.shard()).getBytes(UTF_8);
+      meters.written(list.getRunId(), aggregate.getValues().remaining());
+      sendEvidence(
+          shard.kind() == ShardKind.DELTA ? AGGREGATES : IMPORTANCE,
+          new Record<>(key, aggregate, at));
+      if (aggregate.getSummandsDigest().hasRemaining()) {
+        send(SUMMANDS, new Record<>(key, list, at));
+      }
+      closing.written(shard, aggregate.getDigest()).forEach(references::delete);
+    }
+  }
+
+  /** Reports the digests if all aggregates are written, and returns whether they are. */
+  private boolean saveOrReport(Closing closing, long at) {
+    AggregateDigests report = closing.report();
+    if (!closing.due.isEmpty()) {
+      references.putWritten(closing.id, report);
+      return false;
+    }
+    if (!report.getShards().isEmpty()) {
+      references.putDigests(report);
+      tell(DIGESTS, report.getRunId(), report, at);
+    }
+    references.deleteRound(closing.id);
+    closings.remove(closing.id);
+    context.commit(); // all agents wait for the aggregates
+    return true;
   }
 
   /**
@@ -643,56 +587,43 @@ public final class ShardAggregator extends TaskProcessor {
 
   @Override
   protected void load() {
-    openRounds.clear();
+    closings.values().forEach(Closing::cancel);
+    closings.clear();
+    Map<RoundId, List<Summand>> stored = new HashMap<>();
+    references.forEach(s -> stored.computeIfAbsent(s.round(), _ -> new ArrayList<>()).add(s));
+    references.forEachClose((closed, report) -> resume(closed, report, stored));
+    // After a failed record, this runs in a transaction, so it reads only what that has damaged.
+    openRounds
+        .entrySet()
+        .removeIf(e -> e.getValue().summands() != stored.getOrDefault(e.getKey(), List.of()).size());
+    stored.keySet().removeAll(openRounds.keySet());
     NavigableMap<Long, Summand> known = new TreeMap<>();
-    references.forEach(summand -> known.put(summand.offset(), summand));
+    stored.values().forEach(round -> round.forEach(s -> known.put(s.offset(), s)));
     if (known.isEmpty()) {
       return;
     }
-    reread(Cause.REBUILD, known, this::accumulate);
+    rereader.read(Cause.REBUILD, known, this::accumulate);
     meters.onHeap(openRounds.size(), valuesOnHeap());
     log.info(
         "{}: rebuilt the sums of {} open rounds from {} records",
         context.taskId(),
-        openRounds.size(),
+        stored.size(),
         known.size());
   }
 
-  /** Reads records again in the order of their offsets, each into {@link #values}. */
-  private void reread(Cause cause, NavigableMap<Long, Summand> wanted, Consumer<Summand> action) {
-    long start = System.nanoTime();
-    for (Long from = wanted.firstKey(); from != null; ) {
-      long last = from;
-      while (wanted.floorKey(last + WORTH_A_SEEK) > last) {
-        last = wanted.floorKey(last + WORTH_A_SEEK);
-      }
-      Iterator<Summand> due = wanted.subMap(from, last + 1).values().iterator();
-      history
-          .read(Topic.UPDATES, partition, from, last + 1)
-          .filter(record -> wanted.containsKey(record.offset()))
-          .forEach(record -> action.accept(read(due.next(), record)));
-      if (due.hasNext()) {
-        throw gone(due.next());
-      }
-      from = wanted.higherKey(last);
+  /** Continues a close from the store, and takes its round out of the stored ones. */
+  private void resume(
+      RoundClosed closed, AggregateDigests report, Map<RoundId, List<Summand>> stored) {
+    RoundId id = new RoundId(report.getRunId(), report.getRound());
+    OpenRound round = new OpenRound(partitions);
+    stored.getOrDefault(id, List.of()).forEach(summand -> round.attempt(summand).add(summand));
+    stored.remove(id);
+    try {
+      closings.put(id, new Closing(closed, report, round, partitions));
+    } catch (UnusableRecordException e) {
+      throw new OutdatedStoreException(e.getMessage());
     }
-    meters.reread(cause, wanted.size(), System.nanoTime() - start);
-  }
-
-  /** Reads a summand's record into {@link #values}. */
-  private Summand read(Summand summand, RawRecord record) {
-    UpdateShard shard = serdes.updates.deserialize("", record.value());
-    if (record.offset() != summand.offset()
-        || !ContentDigest.ofBytes(shard.getValues()).equals(summand.reference().getSha256())) {
-      throw gone(summand);
-    }
-    values.read(shard);
-    return summand;
-  }
-
-  private OutdatedStoreException gone(Summand summand) {
-    return new OutdatedStoreException(
-        LogRecord.position(Topic.UPDATES, partition, summand.offset()) + " is gone or has changed");
+    closings.get(id).reread(rereader);
   }
 
   private long valuesOnHeap() {
@@ -703,8 +634,7 @@ public final class ShardAggregator extends TaskProcessor {
     return openRounds.computeIfAbsent(summand.round(), _ -> new OpenRound(partitions));
   }
 
-  /** Adds the shard that was last read into {@link #values} to the sum of its round. */
-  private void accumulate(Summand summand) {
-    roundOf(summand).accumulate(summand, values, room - valuesOnHeap());
+  private void accumulate(Summand summand, ShardValues data) {
+    roundOf(summand).accumulate(summand, data, room - valuesOnHeap());
   }
 }

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Reads the past of the log, outside the consumer group. Each task has its own instance. If the
- * brokers fail, all methods throw a {@link org.apache.kafka.common.KafkaException}.
+ * Reads the past of the log, outside the consumer group. Not thread-safe. If the brokers fail, all
+ * methods throw a {@link org.apache.kafka.common.KafkaException}.
  */
 public interface History extends AutoCloseable {
 

@@ -165,8 +165,12 @@ public final class KafkaHistory implements History {
   @Override
   public void close() {
     if (consumer != null) {
+      boolean isCancelled = Thread.interrupted(); // otherwise the consumer would log errors
       consumer.close();
       consumer = null;
+      if (isCancelled) {
+        Thread.currentThread().interrupt();
+      }
     }
   }
 }

@@ -2,6 +2,7 @@ package io.coppice.aggregator.task;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.records.InputRecords;
 import io.coppice.aggregator.records.StateCodec;
 import io.coppice.aggregator.records.UnusableRecordException;
@@ -22,12 +23,18 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.apache.avro.specific.SpecificRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.streams.processor.Cancellable;
 import org.apache.kafka.streams.processor.PunctuationType;
@@ -53,10 +60,11 @@ import org.slf4j.LoggerFactory;
  * - If the group's offsets or the topic's retention have passed an unprocessed record, Streams will
  *   never deliver it. The store counts as outdated then, too.
  *
- * A rebuild may read for minutes, which no transaction survives. So init() rebuilds in memory, and
- * the next input record publishes the result. It must be a record and not a timer: Kafka fences an
- * instance that has lost its task only in transactions that commit offsets. The task sends itself
- * an empty wake-up record, in case no other one comes.
+ * A start may read for minutes, which no transaction survives. So it runs on another thread while
+ * the task gets no records, and a rebuild stays in memory until the next input record publishes it.
+ * It must be a record and not a timer: Kafka fences an instance that has lost its task only in
+ * transactions that commit offsets. The task sends itself an empty wake-up record, in case no other
+ * one comes. Wake-up records also drive the backlog, one piece per transaction.
  */
 public abstract class TaskProcessor implements Processor<byte[], byte[], byte[], SpecificRecord> {
 
@@ -88,8 +96,16 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     void run() throws UnusableRecordException;
   }
 
+  /** Work that a record has caused, but that was too much for its transaction. */
+  protected enum Backlog {
+    NONE,
+    /** Another thread prepares it. */
+    WAITING,
+    READY
+  }
+
   /** The store refers to records that the log does not have. */
-  protected static final class OutdatedStoreException extends RetriableException {
+  public static final class OutdatedStoreException extends RetriableException {
     public OutdatedStoreException(String reason) {
       super(reason);
     }
@@ -111,7 +127,18 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   private final List<Topic> evidence;
   private final List<Output> outputs = new ArrayList<>();
   private TaskPosition position;
-  private Cancellable wakeUp;
+
+  /** Null once the task has started. */
+  private FutureTask<Void> restoring;
+
+  /** Held by the thread that restores the task. */
+  private final Object restoreLock = new Object();
+
+  /** Runs while the task waits for another thread; otherwise null. */
+  private Cancellable timer;
+
+  private Cancellable sweeper;
+  private boolean awaitsWakeUp;
 
   /** The number of outputs that stay if the current step fails. */
   private int keptOutputs;
@@ -140,8 +167,14 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     inputs.forEach(topic -> this.inputs.put(topic.name(setup.prefix()), topic));
   }
 
-  /** Creates metrics and timers, before the first {@link #load}. */
+  /** Creates metrics, before the first {@link #load}. */
   protected abstract void open();
+
+  /** Removes the metrics that are no longer needed. */
+  protected void sweep() {}
+
+  /** Creates timers, once the task is restored. {@link #close} must cancel them. */
+  protected void started() {}
 
   /** Replaces everything on the heap by what {@link #store} has. */
   protected abstract void load();
@@ -157,11 +190,16 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   /** Handles a new record, inside {@link #attempt}. */
   protected abstract void handle(RawRecord record);
 
+  protected Backlog backlog() {
+    return Backlog.NONE;
+  }
+
+  /** Does the next piece of the {@link #backlog}, inside {@link #attempt}. */
+  protected void proceed(RawRecord wakeUp) {}
+
   /**
-   * Restores the task. If the store is lost or outdated, this rebuilds it from the log, which may
-   * take minutes.
-   *
-   * @throws KafkaException if the brokers fail
+   * Begins to restore the task. If the store is lost or outdated, it is rebuilt from the log, which
+   * may take minutes.
    */
   @Override
   public final void init(ProcessorContext<byte[], SpecificRecord> context) {
@@ -172,8 +210,51 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     this.history = setup.histories().get();
     outputs.clear();
     isRebuilding = false;
+    awaitsWakeUp = false;
     open();
-    setup.telemetry().watch(() -> "the start of task " + context.taskId(), this::restore);
+    timer = newTimer();
+    restoring =
+        new FutureTask<>(
+            () -> {
+              synchronized (restoreLock) {
+                restore();
+              }
+            },
+            null);
+    setup.pacing().hold(places());
+    setup.pacing().restore(restoring);
+  }
+
+  private List<TopicPartition> places() {
+    return inputs.keySet().stream().map(topic -> new TopicPartition(topic, partition)).toList();
+  }
+
+  /** Whether another thread runs this task's code. It must not create timers. */
+  protected final boolean isRestoring() {
+    return restoring != null;
+  }
+
+  private void finishStart() {
+    if (isRestoring()) {
+      setup.telemetry().watch(() -> "the start of task " + context.taskId(), () -> join(restoring));
+      restoring = null;
+      setup.pacing().release(places());
+      sweeper = context.schedule(Telemetry.SWEEP, PunctuationType.WALL_CLOCK_TIME, _ -> sweep());
+      started();
+    }
+  }
+
+  /** Waits for the work of another thread, and throws what it has thrown. */
+  public static <T> T join(Future<T> work) {
+    try {
+      return work.get();
+    } catch (ExecutionException e) {
+      throw e.getCause() instanceof RuntimeException cause
+          ? cause
+          : new KafkaException(e.getCause());
+    } catch (InterruptedException e) {
+      throw new InterruptException(e);
+    }
   }
 
   private void restore() {
@@ -253,17 +334,54 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
       log.warn("Task {} rebuilt {} runs from the log, because {}.", context.taskId(), runs, reason);
       setup.telemetry().rebuilt();
     }
-    wakeUp = context.schedule(Duration.ofMillis(1), PunctuationType.WALL_CLOCK_TIME, this::wakeUp);
   }
 
-  private void wakeUp(long now) {
-    wakeUp.cancel();
-    context.forward(new Record<>(wakeUpKey(), null, now), wakeUpSink);
-    context.commit();
+  /** It goes off once in each of Streams' iterations. */
+  private Cancellable newTimer() {
+    return context.schedule(
+        Duration.ofMillis(1),
+        PunctuationType.WALL_CLOCK_TIME,
+        now -> {
+          if (!isRestoring() || restoring.isDone()) {
+            finishStart();
+            remind(now);
+          }
+        });
+  }
+
+  /** Makes sure that unfinished work continues, even if no input comes. */
+  private void remind(long now) {
+    Backlog backlog = store.isDraft() ? Backlog.READY : backlog();
+    if (backlog == Backlog.READY && !awaitsWakeUp) {
+      awaitsWakeUp = true;
+      context.forward(new Record<>(wakeUpKey(), null, now), wakeUpSink);
+      context.commit();
+    }
+    if (backlog == Backlog.WAITING && timer == null) {
+      timer = newTimer();
+    } else if (backlog != Backlog.WAITING && timer != null) {
+      timer.cancel();
+      timer = null;
+    }
   }
 
   private byte[] wakeUpKey() {
     return (WAKE_UP + partition).getBytes(UTF_8);
+  }
+
+  private boolean isWakeUp(RawRecord record) {
+    return record.value() == null && Arrays.equals(record.key(), wakeUpKey());
+  }
+
+  /** Sends a value of the topic of wake-ups back to this task, so that other input comes first. */
+  protected final void postpone(SpecificRecord value, long at) {
+    send(wakeUpSink, new Record<>(wakeUpKey(), value, at));
+  }
+
+  /** Whether an input has a record that is not processed yet. */
+  protected final boolean hasUnread(Topic topic) {
+    long stable = history.offsets(topic, partition).stable();
+    return history.read(topic, partition, position(topic).getNext(), stable).findAny().isPresent();
   }
 
   /**
@@ -286,7 +404,8 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     read.setNext(Math.max(first, history.offsets(topic, partition).stable()));
     return history
         .read(topic, partition, first, read.getNext())
-        .peek(record -> read.setLatest(Math.max(read.getLatest(), record.timestamp())));
+        .peek(record -> read.setLatest(Math.max(read.getLatest(), record.timestamp())))
+        .filter(record -> !isWakeUp(record));
   }
 
   /** Whether the records come from {@link #replay}, so that most were handled before. */
@@ -304,6 +423,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
    */
   @Override
   public final void process(Record<byte[], byte[]> message) {
+    finishStart();
     RecordMetadata origin = context.recordMetadata().orElseThrow();
     RawRecord record =
         new RawRecord(
@@ -324,7 +444,9 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     if (isNew) {
       read.setNext(record.offset() + 1);
       read.setLatest(Math.max(read.getLatest(), record.timestamp()));
-      if (record.value() != null || !Arrays.equals(record.key(), wakeUpKey())) {
+      if (isWakeUp(record)) {
+        awaken(record);
+      } else {
         handle(record);
       }
     } else if (!hasSkipped) {
@@ -334,6 +456,20 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     }
     if (isNew || store.isDraft()) {
       flush();
+      remind(record.timestamp());
+    }
+  }
+
+  private void awaken(RawRecord wakeUp) {
+    awaitsWakeUp = false;
+    try {
+      proceed(wakeUp);
+    } catch (OutdatedStoreException e) {
+      // First commit the store as incomplete, so that the restart at the next wake-up rebuilds it.
+      if (store.get(ORIGIN) == null) {
+        throw e;
+      }
+      store.put(ORIGIN, null);
     }
   }
 
@@ -407,7 +543,6 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
     store.keepChanges();
     if (store.isDraft()) {
       store.publishDraft();
-      wakeUp.cancel();
       context.commit();
     }
     for (Output output : outputs) {
@@ -425,8 +560,15 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
 
   @Override
   public void close() {
-    if (history != null) {
-      history.close();
+    Stream.of(timer, sweeper).filter(Objects::nonNull).forEach(Cancellable::cancel);
+    if (isRestoring()) {
+      restoring.cancel(true);
+      setup.pacing().release(places());
+    }
+    synchronized (restoreLock) {
+      if (history != null) {
+        history.close();
+      }
     }
   }
 }

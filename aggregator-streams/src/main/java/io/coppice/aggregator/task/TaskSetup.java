@@ -11,13 +11,14 @@ import java.util.function.Supplier;
  *
  * @param prefix start of all topic names
  * @param sizing the topics' actual partitions and record size
- * @param histories creates one reader per task
+ * @param histories creates a reader for one thread
  */
 public record TaskSetup(
     String prefix,
     LogSerdes serdes,
     Sizing sizing,
     Supplier<? extends History> histories,
+    Pacing pacing,
     Telemetry telemetry) {
 
   /** The size of the largest value that fits into a topic together with a key and an envelope. */

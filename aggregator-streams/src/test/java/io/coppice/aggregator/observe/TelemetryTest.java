@@ -7,8 +7,10 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MockClock;
 import io.micrometer.core.instrument.simple.SimpleConfig;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.kafka.common.errors.ProducerFencedException;
 import org.junit.jupiter.api.Test;
 
 /** The metrics and the health of an instance and its tasks. */
@@ -82,6 +84,44 @@ class TelemetryTest {
     telemetry.watch(() -> "agents-0@7", () -> {});
 
     assertThat(telemetry.faults()).isEmpty();
+  }
+
+  private void fence(int seconds) {
+    telemetry
+        .fences()
+        .fenced(
+            Duration.ofSeconds(seconds),
+            Duration.ofSeconds(10),
+            new ProducerFencedException("There is a newer producer."));
+  }
+
+  @Test
+  void repeatedFencingIsAFaultUntilTransactionsSucceedForAMinute() {
+    for (int i = 0; i < 3; i++) {
+      assertThat(telemetry.faults()).isEmpty();
+      clock.addSeconds(110);
+      fence(25);
+      telemetry.fences().committed();
+    }
+    assertThat(telemetry.faults())
+        .singleElement()
+        .asString()
+        .contains("3 times", "took 25.0 s, but transaction.timeout.ms is 10000");
+
+    fence(1);
+    clock.addSeconds(61);
+    assertThat(telemetry.faults()).singleElement().asString().endsWith("a newer producer.");
+    telemetry.fences().committed();
+    assertThat(telemetry.faults()).isEmpty();
+  }
+
+  @Test
+  void rareFencingIsNoFault() {
+    for (int i = 0; i < 5; i++) {
+      clock.addSeconds(600);
+      fence(25);
+      assertThat(telemetry.faults()).isEmpty();
+    }
   }
 
   @Test

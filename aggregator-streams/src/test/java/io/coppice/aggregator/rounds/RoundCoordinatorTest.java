@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.MockTask;
+import io.coppice.aggregator.TestPacing;
 import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.task.TaskSetup;
@@ -125,6 +126,7 @@ class RoundCoordinatorTest {
                 serdes,
                 PARTITIONS,
                 () -> log,
+                new TestPacing(),
                 new Telemetry(new SimpleMeterRegistry())));
     coordinator.init(task.context);
   }

@@ -2,11 +2,13 @@ package io.coppice.aggregator.shards;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.MockTask;
+import io.coppice.aggregator.TestPacing;
 import io.coppice.aggregator.TestUpdate;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.task.RawRecord;
@@ -40,11 +42,15 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.streams.processor.TaskId;
 import org.apache.kafka.streams.processor.api.Record;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,6 +58,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The task of partition 1 of 3, which has shards 1, 4, 7, ... */
 class ShardAggregatorTest {
@@ -67,6 +74,8 @@ class ShardAggregatorTest {
   private List<Unblinding> unblindings = List.of();
   private final LogSerdes serdes = new LogSerdes(new InMemoryRegistry());
   private final MemoryLog updates = new MemoryLog();
+  private final TestPacing pacing = new TestPacing();
+  private final Queue<Runnable> otherThread = new ArrayDeque<>();
   private MockTask task;
   private final SimpleMeterRegistry figures = new SimpleMeterRegistry();
   private final Telemetry telemetry = new Telemetry(figures);
@@ -85,7 +94,7 @@ class ShardAggregatorTest {
     aggregator =
         new ShardAggregator(
             new TaskSetup(
-                "", serdes, new Sizing(PARTITIONS, 1, Optional.empty()), () -> updates, telemetry),
+                "", serdes, new Sizing(PARTITIONS, 1, Optional.empty()), () -> updates, pacing, telemetry),
             room);
     aggregator.init(task.context);
   }
@@ -303,6 +312,144 @@ class ShardAggregatorTest {
         .isEqualTo(3);
     assertThat(figures.get("coppice.shard.reread").tag("cause", "close").timer().count())
         .isEqualTo(1);
+  }
+
+  /** Closes round 0 without any trouble, and returns the values of its aggregates. */
+  private List<ByteBuffer> undisturbed() {
+    List<TestUpdate> round = round(0);
+    round.forEach(this::send);
+    close(0, round);
+    List<ByteBuffer> values = aggregates();
+    task.context.resetForwards();
+    return values;
+  }
+
+  private List<ByteBuffer> aggregates() {
+    return task.forwarded(AggregateShard.class).stream().map(AggregateShard::getValues).toList();
+  }
+
+  private void closeWithARejectedUpdate(int number) {
+    send(update("stranger", number, 1, values(9)));
+    List<TestUpdate> round = round(number);
+    round.forEach(this::send);
+    close(number, round);
+  }
+
+  /** Runs the timers, and delivers the wake-up that the task has sent. Returns false if none. */
+  private boolean wakeUp() {
+    task.context.scheduledPunctuators().stream()
+        .filter(timer -> !timer.cancelled())
+        .forEach(timer -> timer.getPunctuator().punctuate(0));
+    var sent = task.context.forwarded(ShardAggregator.WAKE_UPS);
+    task.context.resetForwards();
+    for (var forward : sent) {
+      byte[] value = serdes.closes.serialize("closes", (LedgerEntry) forward.record().value());
+      process(updates.append(Topic.CLOSES, PARTITION, 0, forward.record().key(), value, List.of()));
+    }
+    return !sent.isEmpty();
+  }
+
+  private void allowOneAggregate() {
+    AtomicBoolean hasRoom = new AtomicBoolean(true);
+    pacing.hasRoom = () -> hasRoom.getAndSet(false);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anotherThreadRereadsAfterARejection(boolean restarts) {
+    List<ByteBuffer> expected = undisturbed();
+    pacing.rereader = otherThread::add;
+
+    closeWithARejectedUpdate(1);
+    assertThat(aggregates()).isEmpty();
+    if (restarts) {
+      restart(ShardAggregator.DEFAULT_ROOM);
+      otherThread.remove();
+    }
+    assertThat(wakeUp()).isFalse();
+    send(new TestUpdate(RUN, "late", keys, 1, 0, 20, values(1), NONE).shards.get(1));
+    assertThat(faults()).as("the task still answers").containsExactly(RejectReason.LATE);
+    assertThat(AggregatorDriver.reread(figures)).isZero();
+    otherThread.remove().run();
+
+    assertThat(wakeUp()).isTrue();
+    assertThat(aggregates()).isEqualTo(expected);
+    assertThat(task.forwarded(AggregateDigests.class)).hasSize(1);
+    assertThat(wakeUp()).isFalse();
+    assertThat(task.content())
+        .containsOnlyKeys("#origin", "#position", "closed/" + RUN, "digests/" + RUN);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aLargeCloseTakesSeveralTransactions(boolean restarts) {
+    List<ByteBuffer> expected = undisturbed();
+    List<TestUpdate> round = round(1);
+    round.forEach(this::send);
+
+    allowOneAggregate();
+    close(1, round);
+    assertThat(aggregates()).containsExactly(expected.getFirst());
+    assertThat(task.forwarded(AggregateDigests.class)).isEmpty();
+    if (restarts) {
+      restart(ShardAggregator.DEFAULT_ROOM);
+    }
+    allowOneAggregate();
+    wakeUp();
+
+    assertThat(aggregates()).containsExactly(expected.getLast());
+    assertThat(task.forwarded(AggregateDigests.class).getFirst().getShards())
+        .extracting(AggregateDigest::getShard)
+        .containsExactly(1, 4);
+    assertThat(AggregatorDriver.reread(figures)).isEqualTo(restarts ? 3 : 0);
+  }
+
+  @Test
+  void anotherThreadRereadsAtAStartWhileTheInputIsHeld() {
+    round(0).forEach(this::send);
+    pacing.restorer = otherThread::add;
+
+    restart(ShardAggregator.DEFAULT_ROOM);
+    wakeUp();
+    assertThat(AggregatorDriver.reread(figures)).isZero();
+    assertThat(pacing.isHolding).isTrue();
+    otherThread.remove().run();
+    wakeUp();
+
+    assertThat(AggregatorDriver.reread(figures)).isEqualTo(6);
+    assertThat(pacing.isHolding).isFalse();
+  }
+
+  @Test
+  void aCloseThatOvertakesItsUpdatesWaitsForThem() {
+    List<ByteBuffer> expected = undisturbed();
+    List<TestUpdate> round = round(1);
+    List<RawRecord> unread =
+        round.stream()
+            .flatMap(update -> Stream.of(update.shards.get(1), update.shards.get(4)))
+            .map(shard -> append(shard, LogKeys.shard(RUN, shard.getKind(), shard.getShard())))
+            .toList();
+
+    close(1, round);
+    assertThat(task.forwarded(UpdateChecked.class)).isEmpty();
+    unread.forEach(this::process);
+    wakeUp();
+
+    assertThat(aggregates()).isEqualTo(expected);
+    assertThat(telemetry.faults()).isEmpty();
+  }
+
+  @Test
+  void updatesThatVanishDuringACloseCauseARebuild() {
+    pacing.rereader = otherThread::add;
+    closeWithARejectedUpdate(0);
+    updates.expire(Topic.UPDATES, PARTITION);
+    otherThread.remove().run();
+
+    wakeUp();
+
+    assertThat(task.content()).doesNotContainKey("#origin");
+    assertThatThrownBy(this::wakeUp).hasMessageContaining("is gone or has changed");
   }
 
   @Test

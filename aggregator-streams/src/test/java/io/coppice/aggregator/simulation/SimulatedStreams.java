@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.aggregator.AggregatorDriver;
 import io.coppice.aggregator.AggregatorTopology;
 import io.coppice.aggregator.MockTask;
+import io.coppice.aggregator.TestPacing;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.aggregator.task.RawRecord;
 import io.coppice.aggregator.task.TaskSetup;
@@ -13,6 +14,7 @@ import io.coppice.protocol.log.Place;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;
@@ -21,6 +23,7 @@ import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Random;
 import java.util.Set;
 import org.apache.avro.specific.SpecificRecord;
@@ -56,17 +59,25 @@ final class SimulatedStreams extends Topology {
   private List<Topic> sources;
   private ProcessorSupplier<byte[], byte[], byte[], SpecificRecord> processors;
 
-  private SimulatedStreams(SimulatedLog log) {
+  private final TestPacing pacing = new TestPacing();
+  private final Random luck;
+
+  private SimulatedStreams(SimulatedLog log, Random luck) {
     this.log = log;
+    this.luck = luck;
   }
 
-  /** The tasks of the real aggregator on a log. */
-  static List<Task> aggregator(SimulatedLog log, Telemetry telemetry) {
-    SimulatedStreams streams = new SimulatedStreams(log);
+  /**
+   * The tasks of the real aggregator on a log.
+   *
+   * @param luck decides when other threads finish, and how many aggregates fit a transaction
+   */
+  static List<Task> aggregator(SimulatedLog log, Telemetry telemetry, Random luck) {
+    SimulatedStreams streams = new SimulatedStreams(log, luck);
     AggregatorTopology.build(
         streams,
         new TaskSetup(
-            AggregatorDriver.PREFIX, SimulatedLog.SERDES, log.sizing, () -> log.records, telemetry),
+            AggregatorDriver.PREFIX, SimulatedLog.SERDES, log.sizing, () -> log.records, streams.pacing, telemetry),
         /* isOnDisk= */ true);
     return streams.tasks;
   }
@@ -131,6 +142,8 @@ final class SimulatedStreams extends Topology {
     private final Map<CapturedPunctuator, Long> dueAt = new IdentityHashMap<>();
     private final List<Output> transaction = new ArrayList<>();
 
+    private final Queue<Runnable> rereads = new ArrayDeque<>();
+
     /** Null while the task is down. */
     private Processor<byte[], byte[], byte[], SpecificRecord> processor;
 
@@ -153,9 +166,12 @@ final class SimulatedStreams extends Topology {
         surroundings.restore(changelog.getLast());
         inputs.forEach(t -> positions.put(t, log.records.offsets(t, id.partition()).committed()));
         processor = supplier.get();
+        pacing.rereader = Runnable::run; // a rebuild may wait for it
         processor.init(surroundings.context);
         collect();
       }
+      pacing.rereader = rereads::add;
+      pacing.hasRoom = () -> luck.nextInt(3) > 0;
     }
 
     /** Processes the next record of a random input. Returns false if all inputs are read. */
@@ -181,9 +197,12 @@ final class SimulatedStreams extends Topology {
       return true;
     }
 
-    /** Runs the timers that are due. */
+    /** Runs the timers that are due. A reread may end before. */
     void punctuate() {
       start();
+      if (!rereads.isEmpty() && luck.nextBoolean()) {
+        rereads.remove().run();
+      }
       for (CapturedPunctuator timer : surroundings.context.scheduledPunctuators()) {
         if (!timer.cancelled() && dueAt.get(timer) <= log.now) {
           dueAt.put(timer, after(timer));
@@ -192,6 +211,10 @@ final class SimulatedStreams extends Topology {
         }
       }
       collect();
+    }
+
+    boolean isRereading() {
+      return !rereads.isEmpty();
     }
 
     private long after(CapturedPunctuator timer) {
@@ -269,6 +292,7 @@ final class SimulatedStreams extends Topology {
       }
       transaction.forEach(out -> log.records.skipOffset(out.place.topic(), out.place.partition()));
       transaction.clear();
+      rereads.clear();
       surroundings.context.scheduledPunctuators().forEach(CapturedPunctuator::cancel);
       needsCommit = false;
       hasRead = false;

@@ -91,7 +91,7 @@ final class Simulation {
                 Optional.empty(),
                 Topic.MIN_RECORD_BYTES));
     attacker = new Attacker(log, random);
-    tasks = SimulatedStreams.aggregator(log, telemetry);
+    tasks = SimulatedStreams.aggregator(log, telemetry, random);
   }
 
   /**
@@ -359,6 +359,11 @@ final class Simulation {
     for (boolean isBusy = true; isBusy; ) {
       isBusy = false;
       for (Task task : tasks) {
+        if (task.isRereading()) {
+          log.now++;
+          task.punctuate();
+          isBusy = true;
+        }
         while (task.process(random)) {
           isBusy = true;
         }

@@ -119,7 +119,7 @@ final class WorkerSimulation implements AutoCloseable {
     random = new Random(new SplittableRandom(seed).nextLong()); // neighbouring seeds start alike
     faults.removeIf(_ -> random.nextInt(3) == 0);
     log = new SimulatedLog(new Sizing(random.nextInt(1, 4), 1, Optional.empty()));
-    tasks = SimulatedStreams.aggregator(log, new Telemetry(new SimpleMeterRegistry()));
+    tasks = SimulatedStreams.aggregator(log, new Telemetry(new SimpleMeterRegistry()), random);
     Kind kind =
         switch (Math.floorMod(seed, 3)) {
           case 0 -> Kind.values()[Math.floorMod(seed / 3, Kind.PRIVATE.ordinal())];

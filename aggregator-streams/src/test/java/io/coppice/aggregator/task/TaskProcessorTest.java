@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.aggregator.MemoryLog;
 import io.coppice.aggregator.MockTask;
+import io.coppice.aggregator.TestPacing;
 import io.coppice.aggregator.observe.Telemetry;
 import io.coppice.schemas.InMemoryRegistry;
 import io.coppice.schemas.LogSerdes;
@@ -37,6 +38,7 @@ class TaskProcessorTest {
           new LogSerdes(new InMemoryRegistry()),
           Sizing.DEFAULT,
           () -> log,
+          new TestPacing(),
           new Telemetry(new SimpleMeterRegistry()));
   private MockTask task;
   private Counter counter;
