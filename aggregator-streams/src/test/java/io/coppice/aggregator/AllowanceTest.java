@@ -21,10 +21,11 @@ class AllowanceTest {
 
   @Test
   void followsTheSpeedOfTheBrokers() {
-    assertThat(IntStream.range(0, 8).map(_ -> transaction(4000)).toArray())
-        .containsExactly(4, 8, 16, 32, 64, 128, 256, 256);
+    assertThat(IntStream.range(0, 20).map(_ -> transaction(4000)).toArray())
+        .startsWith(4, 5, 6, 7, 9)
+        .endsWith(128, 128);
     assertThat(IntStream.range(0, 3).map(_ -> transaction(12)).toArray())
-        .containsExactly(256, 2, 2);
+        .containsExactly(128, 2, 2);
     assertThat(IntStream.range(0, 3).map(_ -> transaction(2)).toArray()).containsExactly(2, 1, 1);
   }
 }

@@ -33,7 +33,7 @@ record Rereader(TaskSetup setup, int partition, ShardMeters meters) {
   Future<Map<ShardId, Accumulator>> sumInBackground(
       RoundId id, NavigableMap<Long, Summand> wanted) {
     log.info(
-        "{}: reading {} records again, because the contributors differ from the sum",
+        "{}: reading {} records again, because the heap has no sum of exactly these",
         id,
         wanted.size());
     Map<ShardId, Accumulator> sums = new HashMap<>();
