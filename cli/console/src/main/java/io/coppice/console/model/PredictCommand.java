@@ -219,7 +219,7 @@ public final class PredictCommand extends Subcommand {
         var _ = openPort(source.isLive() && isTopic(predictions), model);
         VideoPrediction prediction =
             new VideoPrediction(model, source, options, counts, printsRows ? err : out, err);
-        Writer target = openOutput(source.name())) {
+        Writer target = openOutput(source.name(), source.isLive())) {
       Writer none = Writer.nullWriter();
       prediction.run(
           printsRows ? out : file.isPresent() ? target : none,
@@ -240,9 +240,12 @@ public final class PredictCommand extends Subcommand {
    *
    * @param key of a topic's records
    */
-  private Writer openOutput(String key) throws IOException, InterruptedException {
+  private Writer openOutput(String key, boolean isLive) throws IOException, InterruptedException {
     if (isTopic(predictions)) {
-      return new TopicWriter(topic("--predictions", predictions), key, err);
+      OwnTopic topic = topic("--predictions", predictions);
+      return isLive
+          ? new TopicWriter(topic, key, err)
+          : new TopicWriter(topic, key, err, TopicWriter.Source.PATIENT);
     }
     return file.isPresent() ? Files.newBufferedWriter(file.get()) : Writer.nullWriter();
   }
@@ -326,7 +329,7 @@ public final class PredictCommand extends Subcommand {
     // A signal may come while the input is silent, so it prints the summary itself.
     try (var _ = new StopSignal(() -> err.println(counts.summary()), 0);
         var _ = openPort(false, Optional.of(model));
-        Writer target = openOutput("input")) {
+        Writer target = openOutput("input", /* isLive= */ false)) {
       pipe.run(predictions == null ? out : target, json, true, PredictCommand::isOutputClosed);
     }
     err.println(counts.summary());
