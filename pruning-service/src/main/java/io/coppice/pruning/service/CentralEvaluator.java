@@ -10,6 +10,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.EvaluatorPresence;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
 import io.coppice.run.model.FoldedRound;
@@ -48,6 +49,8 @@ final class CentralEvaluator extends RunWorker {
   private final EarlyStopping patience;
   private Evaluator evaluator;
   private Dataset test;
+  private EvaluatorPresence presence;
+  private boolean isKnown;
 
   CentralEvaluator(
       EventLog log,
@@ -72,6 +75,13 @@ final class CentralEvaluator extends RunWorker {
     if (state.isOver() && (state.closedRounds() == 0 || evaluated.contains(state.lastRound()))) {
       return; // nothing is left to evaluate, and the run's test data may be gone
     }
+    try (EvaluatorPresence open = EvaluatorPresence.start(log, run.id(), NAME + "-", isKnown)) {
+      presence = open;
+      loadAndEvaluate(state);
+    }
+  }
+
+  private void loadAndEvaluate(RunState state) {
     try {
       test = run.preprocess(source.get());
     } catch (DataFormatException e) {
@@ -109,6 +119,9 @@ final class CentralEvaluator extends RunWorker {
     if (follower.fold().hasModel()) {
       evaluateIfDue(follower.fold().nextRound() - 1);
     }
+    if (follower.lag() == 0) {
+      presence.idle();
+    }
     if (follower.isCaughtUp() && follower.lag() == 0) {
       LockSupport.parkNanos(POLL.toNanos()); // read in batches: no round waits for evaluations
     }
@@ -132,6 +145,7 @@ final class CentralEvaluator extends RunWorker {
   }
 
   private void takeNote(Object observed) {
+    isKnown |= EvaluatorPresence.isSign(observed);
     if (observed instanceof RoundEvaluated found
         && found.getEvaluator().equals(NAME)
         && evaluated.add(found.getRound())) {

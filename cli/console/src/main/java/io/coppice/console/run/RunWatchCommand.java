@@ -75,7 +75,14 @@ final class RunWatchCommand extends Subcommand {
         log = stop.untilThere(new PrintWriter(Writer.nullWriter()), cluster::open);
       }
     }
-    if (view.finished().isPresent()) {
+    boolean awaitsScore =
+        !view.isComplete()
+            && (view.hasEvaluator() || view.expectsVerdict() || view.awaitsLastValidation());
+    if (view.finished().isPresent() && awaitsScore && stop.isGiven()) {
+      out.printf(
+          "%nRun %s is finished, but its last score has not come yet. To wait for it:%n  %s run watch %s%s%n",
+          run.id(), Shell.coppice(), run.id(), cluster.given());
+    } else if (view.finished().isPresent()) {
       printResult(log, view, cluster.given(), showsSize && !stop.isGiven(), out);
     } else if (view.standing() == RunView.Standing.VOID) {
       RunStatus status = RunStatus.of(view);

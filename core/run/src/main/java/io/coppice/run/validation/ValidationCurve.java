@@ -133,6 +133,11 @@ public final class ValidationCurve {
     return run.validatesEachRound() && newestRound < round - 1;
   }
 
+  /** Whether the score of a run with noise, which comes after its last round, is missing. */
+  public boolean awaitsNoisyScore() {
+    return run.holdsOut() && !run.validatesEachRound() && newestRound < run.lastRound();
+  }
+
   /** The score of the model after a round; -1 for the initial model. */
   public Optional<ValidationScore> after(int round) {
     return Optional.ofNullable(scores.get(round));

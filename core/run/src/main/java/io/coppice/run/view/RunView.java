@@ -18,6 +18,7 @@ import io.coppice.protocol.log.RunRecords;
 import io.coppice.protocol.privacy.GaussianAccountant;
 import io.coppice.pruning.CostModel;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.EvaluatorPresence;
 import io.coppice.run.RoundTraffic;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
@@ -168,6 +169,8 @@ public final class RunView implements AutoCloseable {
 
   private final SortedSet<Integer> skipped = new TreeSet<>();
   private Optional<TrainingPlan> earlier = Optional.empty();
+  private boolean hasEvaluator;
+  private Instant scoringAt = Instant.EPOCH;
   private boolean isArchived;
   private RoundOpened opened;
   private RunStopped stopped;
@@ -383,6 +386,11 @@ public final class RunView implements AutoCloseable {
   }
 
   private void takeMetric(Object observed, long at) {
+    boolean isSign = EvaluatorPresence.isSign(observed);
+    hasEvaluator |= isSign;
+    if (isSign || observed instanceof RoundEvaluated || observed instanceof RoundValidated) {
+      scoringAt = Instant.ofEpochMilli(at);
+    }
     switch (observed) {
       case RoundEvaluated event -> {
         Round round = at(event.getRound());
@@ -457,6 +465,16 @@ public final class RunView implements AutoCloseable {
   public boolean expectsVerdict() {
     return newestVerdict().or(this::firstVerdict).isPresent()
         || (run.hasLayers() && run.hasExactSums());
+  }
+
+  /** Whether an evaluator has said that it tests this run. It may be gone by now. */
+  public boolean hasEvaluator() {
+    return hasEvaluator;
+  }
+
+  /** The broker's time of the newest score or sign of the evaluator; the epoch if there is none. */
+  public Instant scoringAt() {
+    return scoringAt;
   }
 
   /** Whether the run is finished, and scores that its result depends on are likely to come. */
@@ -601,6 +619,11 @@ public final class RunView implements AutoCloseable {
    */
   public boolean awaitsValidation() {
     return lastClosedRound() >= 0 && validation.awaitsSumsOf(lastClosedRound());
+  }
+
+  /** Like {@link #awaitsValidation}, but also for the one score of a finished run with noise. */
+  public boolean awaitsLastValidation() {
+    return awaitsValidation() || (earlyEnd == null && validation.awaitsNoisyScore());
   }
 
   /** What the partners' validation says about the result, as a sentence. */

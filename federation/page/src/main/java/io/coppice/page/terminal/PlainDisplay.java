@@ -75,6 +75,10 @@ public final class PlainDisplay implements RunDisplay {
     showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
       showStatus(view);
+    } else if (view.finished().isPresent()
+        && !view.isComplete()
+        && System.nanoTime() - printed > patience.multipliedBy(10).toNanos()) {
+      showStatus("The run is finished, and waits for its last score", "");
     }
   }
 

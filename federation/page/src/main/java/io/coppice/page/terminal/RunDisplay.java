@@ -5,7 +5,7 @@ import io.coppice.run.view.RunView;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
-import java.time.Instant;
+import java.time.InstantSource;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jline.terminal.TerminalBuilder;
@@ -39,7 +39,11 @@ public interface RunDisplay extends AutoCloseable {
   /** Like {@link #watch}, but the display stays open, and can continue with a new view. */
   default void follow(RunView view, boolean hasEvaluator, BooleanSupplier isEnough) {
     Duration interval = Duration.ofMillis(250);
-    while (!view.isComplete() && !isEnough.getAsBoolean() && !isGivenUp(view, hasEvaluator)) {
+    ScoreWait scores = new ScoreWait(InstantSource.system());
+    while (!view.isComplete()
+        && !isEnough.getAsBoolean()
+        && view.standing() != RunView.Standing.VOID
+        && (hasEvaluator || !scores.isOver(view))) {
       view.poll(interval);
       if (view.hasReadHistory()) {
         view.followSubmissions();
@@ -50,25 +54,6 @@ public interface RunDisplay extends AutoCloseable {
       }
     }
     show(view);
-  }
-
-  /**
-   * Whether nothing more will come. A private run may end early, and if nobody evaluates, the last
-   * evaluation never comes.
-   */
-  private static boolean isGivenUp(RunView view, boolean hasEvaluator) {
-    if (view.standing() == RunView.Standing.VOID) {
-      return true;
-    }
-    Duration patience =
-        view.newestVerdict().isEmpty() ? Duration.ofSeconds(10) : Duration.ofMinutes(10);
-    return !hasEvaluator
-        && view.hasReadHistory()
-        && view.finished()
-            // The absolute difference, because this machine's clock may be behind the host's.
-            .map(end -> Duration.between(end.getFinishedAt(), Instant.now()).abs())
-            .filter(passed -> passed.compareTo(patience) > 0)
-            .isPresent();
   }
 
   /** Opens a display that redraws its lines if the output is a terminal, and else a plain one. */

@@ -9,10 +9,12 @@ import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.ledger.RunState;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.TransactionalWriter;
+import io.coppice.run.EvaluatorPresence;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.RunView;
 import io.coppice.schemas.AgentAccepted;
+import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.CloseReason;
 import io.coppice.schemas.ContentDigest;
 import io.coppice.schemas.Contributor;
@@ -38,6 +40,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jline.utils.AttributedString;
 import org.junit.jupiter.api.Tag;
@@ -117,6 +120,32 @@ class StoppedRunTest {
 
         assertThat(looks).hasValue(3);
       }
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void onlySilenceOfTheEvaluatorEndsTheWaitForAScore() throws Exception {
+    TrustedRecords.register();
+    try (EmbeddedCluster embedded =
+        EmbeddedCluster.startTemporary(new Sizing(1, 1, Optional.empty()))) {
+      EventLog log = EventLog.of(embedded.config());
+      TrainingPlan run = TrainingPlans.define(log, Definitions.run("late").setRounds(1).build());
+      finishLongAgo(log, run);
+      AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
+      ScoreWait wait = new ScoreWait(now::get);
+      assertThat(wait.isOver(RunView.of(log, run))).as("nobody evaluates").isTrue();
+
+      for (int signs = 0; signs < 8; signs++) {
+        log.tell(run.id(), new AgentPresent(EvaluatorPresence.NAME, "1.0"));
+        RunView view = RunView.of(log, run);
+        assertThat(wait.isOver(view)).isFalse();
+        now.set(now.get().plusSeconds(110));
+        assertThat(wait.isOver(view)).isFalse();
+      }
+
+      now.set(now.get().plusSeconds(11));
+      assertThat(wait.isOver(RunView.of(log, run))).as("the evaluator is gone").isTrue();
     }
   }
 

@@ -8,6 +8,7 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.IgnoredLog;
 import io.coppice.protocol.log.RunRecords;
 import io.coppice.run.EvaluationRecords;
+import io.coppice.run.EvaluatorPresence;
 import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.model.FoldDetail;
@@ -62,10 +63,14 @@ public final class ScriptEvaluator implements RunFollower.Listener {
         Topic.METRICS,
         run.since(),
         entry -> EvaluationRecords.metric(run, records, entry).ifPresent(this::note));
-    try (RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
+    try (var presence = EvaluatorPresence.start(log, run.id(), "define.", /* isKnown= */ false);
+        RunFollower follower = new RunFollower(log, run, FoldDetail.MODEL, this)) {
       out.println("Testing the models of run " + run.id() + ".");
       while (true) {
         follower.poll(Duration.ofSeconds(1));
+        if (follower.lag() == 0) {
+          presence.idle();
+        }
         RunState state = follower.state();
         if (state.isOver() && state.closedRounds() == 0) {
           throw VerifiedWeights.noModel(run);
