@@ -247,7 +247,7 @@ public final class PredictCommand extends Subcommand {
               var _ = openPort(source.isLive() && isTopic(predictions), model);
               VideoPrediction prediction =
                   new VideoPrediction(model, source, options, counts, printsRows ? err : out, err);
-              Writer target = openOutput(source.name())) {
+              Writer target = openOutput(source.name(), source.isLive())) {
             Writer none = Writer.nullWriter();
             Writer events = isTopic(predictions) ? target : none;
             if (file.isPresent() && !source.isStream()) {
@@ -299,9 +299,12 @@ public final class PredictCommand extends Subcommand {
    *
    * @param key of a topic's records
    */
-  private Writer openOutput(String key) throws IOException, InterruptedException {
+  private Writer openOutput(String key, boolean isLive) throws IOException, InterruptedException {
     if (isTopic(predictions)) {
-      return new TopicWriter(topic("--predictions", predictions), key, err);
+      OwnTopic topic = topic("--predictions", predictions);
+      return isLive
+          ? new TopicWriter(topic, key, err)
+          : new TopicWriter(topic, key, err, TopicWriter.Source.PATIENT);
     }
     return file.isPresent() ? new AnswerFile(file.get()) : Writer.nullWriter();
   }
@@ -377,7 +380,7 @@ public final class PredictCommand extends Subcommand {
         () -> Failures.closeQuietly(in, "the input"),
         stop -> {
           try (var _ = openPort(false, Optional.of(model));
-              Writer target = openOutput("input")) {
+              Writer target = openOutput("input", /* isLive= */ false)) {
             pipe.run(arePrinted() ? out.forData() : target, json, true, stop::isGiven);
           }
           summarise();
