@@ -71,6 +71,7 @@
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-codec.version>1.23.0</commons-codec.version>
     <fastcsv.version>4.4.0</fastcsv.version>
+    <juniversalchardet.version>2.5.2</juniversalchardet.version>
     <fastexcel.version>0.20.2</fastexcel.version>
     <hardwood.version>1.0.1.Final</hardwood.version>
     <twelvemonkeys.version>3.15.2</twelvemonkeys.version>
@@ -466,6 +467,11 @@
         <groupId>de.siegmar</groupId>
         <artifactId>fastcsv</artifactId>
         <version>${fastcsv.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.albfernandez</groupId>
+        <artifactId>juniversalchardet</artifactId>
+        <version>${juniversalchardet.version}</version>
       </dependency>
       <dependency>
         <groupId>org.dhatim</groupId>

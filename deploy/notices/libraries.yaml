@@ -17,6 +17,8 @@ preface: |
 groups:
   ch.qos.logback: {licenses: [EPL-2.0], copyright: Copyright (c) 1999-2026 QOS.ch}
   com.adobe.xmp: {licenses: [BSD-3-Clause], copyright: Copyright (c) 2009 Adobe Systems Incorporated}
+  # It offers MPL-1.1, GPL-2.0-or-later or LGPL-2.1-or-later. Coppice takes the first, and ships the jar unchanged.
+  com.github.albfernandez: {licenses: [MPL-1.1], copyright: "Copyright (c) 2001 Netscape Communications Corporation, 2006-2007 Kohei Taketa, 2016-2017 Alberto Fernández"}
   com.github.luben: {licenses: [BSD-2-Clause], copyright: Copyright (c) 2015-present Luben Karavelov}
   com.google.protobuf: {licenses: [BSD-3-Clause], copyright: Copyright (c) Google Inc.}
   com.google.re2j: {licenses: [BSD-3-Clause], copyright: Copyright (c) 2009 The Go Authors}

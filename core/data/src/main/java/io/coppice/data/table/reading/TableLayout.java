@@ -122,7 +122,9 @@ record TableLayout(
     if (file.isGuessed()) {
       notes.warnItem(
           "guessed-encoding",
-          "These files are not UTF-8, so they are read as Windows-1252: %s. To change that, set 'encoding:' in data.yaml.",
+          "These files are not UTF-8, so they are read as "
+              + file.charset().name().replace("windows", "Windows")
+              + ": %s. To change that, set 'encoding:' in data.yaml.",
           file.path().toString());
     }
     return new Finder(sample(file, options), options, notes).find();

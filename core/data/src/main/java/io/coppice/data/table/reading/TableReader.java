@@ -159,9 +159,10 @@ public final class TableReader {
             : ExcelSheet.isOne(file)
                 ? Optional.of(ExcelSheet.first(file, table.notes()))
                 : Optional.empty();
+    List<FileFormat> stored =
+        options.agreed().map(schema -> schema.formatsFor(file)).orElse(List.of());
     List<FileFormat> agreed =
-        options.agreed().stream()
-            .flatMap(schema -> schema.formatsFor(file).stream())
+        stored.stream()
             .filter(format -> format.hasText() == cells.isEmpty() && format.agreesWith(options))
             .toList();
     for (FileFormat format : agreed) {
@@ -174,10 +175,17 @@ public final class TableReader {
     if (!agreed.isEmpty()) {
       throw AgreedSchema.misfit(file, "it has another header, separator or encoding");
     }
+    Optional<Charset> guessed =
+        stored.stream()
+            .filter(format -> format.hasText() && !format.encoding().startsWith("UTF"))
+            .map(format -> Charset.forName(format.encoding()))
+            .findFirst();
     return cells.isPresent()
         ? TableLayout.of(cells.get(), options, table.notes())
         : TableLayout.of(
-            TextFile.open(file, options.encoding().map(Charset::forName)), options, table.notes());
+            TextFile.open(file, options.encoding().map(Charset::forName), guessed),
+            options,
+            table.notes());
   }
 
   /** Turns a failure of the CSV parser into an error for the user, with the line number. */

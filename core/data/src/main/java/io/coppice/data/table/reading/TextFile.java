@@ -8,6 +8,7 @@ import de.siegmar.fastcsv.reader.FieldMismatchStrategy;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.table.TableOptions;
+import java.io.BufferedInputStream;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,6 +23,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.mozilla.universalchardet.UniversalDetector;
 
 /**
  * A file of text, plain or gzip.
@@ -36,24 +38,22 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   private static final Charset WINDOWS = Charset.forName("windows-1252");
 
-  /** Bytes without a meaning in Windows-1252. */
-  private static final String UNDEFINED = "\u0081\u008d\u008f\u0090\u009d";
-
-  /** The first accented letter of Windows-1252's main block. */
-  private static final int FIRST_LETTER = 0xc0;
-
-  /** The longest usual sequence of non-ASCII letters in a word, as in "größe". */
-  private static final int MAX_SUCCESSIVE = 2;
+  /** Other alphabets have this many non-ASCII bytes in a row, but "größe" and "°C" do not. */
+  private static final int SUCCESSIVE = 3;
 
   private static final int BUFFER = 1 << 16;
   private static final int START = 1000;
   private static final char BYTE_ORDER_MARK = '\uFEFF';
 
   /**
-   * Finds out the encoding: by a byte order mark, else UTF-8 if the whole file is valid, else
-   * Windows-1252.
+   * Finds out the encoding. A byte order mark proves UTF-16, and valid content proves UTF-8. Any
+   * other encoding is a guess.
+   *
+   * @param earlier the guess that the owner has consented to. It stays, because people are
+   *     recognised by hashes of the decoded cells
    */
-  static TextFile open(Path path, Optional<Charset> given) throws IOException {
+  static TextFile open(Path path, Optional<Charset> given, Optional<Charset> earlier)
+      throws IOException {
     if (given.isPresent()) {
       return new TextFile(path, given.get(), false);
     }
@@ -73,43 +73,41 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       return new TextFile(path, StandardCharsets.UTF_16, false);
     }
     boolean hasZeros = start.indexOf(0) >= 0;
-    if (isUtf8(path) && !hasZeros) {
+    if (!hasZeros && decodes(path, StandardCharsets.UTF_8)) {
       return new TextFile(path, StandardCharsets.UTF_8, false);
     }
-    if (!isWestern(path) || hasZeros) {
+    Optional<Charset> guess = earlier.isPresent() ? earlier : guess(path);
+    if (hasZeros || guess.isEmpty() || !decodes(path, guess.get())) {
       throw new DataFormatException(
           "%s is not UTF-8; write its encoding in %s, such as 'encoding: Shift_JIS'.",
           path, path.resolveSibling(TableOptions.FILE));
     }
-    return new TextFile(path, WINDOWS, true);
+    return new TextFile(path, guess.get(), true);
   }
 
-  /**
-   * Whether a file may be Windows-1252: it has no byte without a meaning there, and letters with
-   * accents rarely follow each other. In other alphabets, whole words consist of such bytes.
-   */
-  private static boolean isWestern(Path path) throws IOException {
-    long letters = 0;
-    long inWords = 0;
-    try (Reader text = new InputStreamReader(DataFiles.open(path), StandardCharsets.ISO_8859_1);
-        BufferedReader bytes = new BufferedReader(text, BUFFER)) {
-      int successive = 0;
-      for (int next = bytes.read(); next >= 0; next = bytes.read()) {
-        if (UNDEFINED.indexOf(next) >= 0) {
-          return false;
-        }
-        successive = next >= FIRST_LETTER ? successive + 1 : 0;
-        letters += successive > 0 ? 1 : 0;
-        inWords += successive > MAX_SUCCESSIVE ? 1 : 0;
-      }
+  /** The detector was made for prose. In tables, it takes "µg" for Chinese and "ää" for Hebrew. */
+  private static Optional<Charset> guess(Path path) throws IOException {
+    if (!hasOtherAlphabet(path) && decodes(path, WINDOWS)) {
+      return Optional.of(WINDOWS);
     }
-    return 4 * inWords <= letters;
+    try (InputStream in = DataFiles.open(path)) {
+      return Optional.ofNullable(UniversalDetector.detectCharset(in))
+          .map(name -> Charset.forName(name, null));
+    }
   }
 
-  private static boolean isUtf8(Path path) throws IOException {
+  private static boolean hasOtherAlphabet(Path path) throws IOException {
+    try (InputStream in = new BufferedInputStream(DataFiles.open(path))) {
+      int successive = 0;
+      for (int next = in.read(); next >= 0 && successive < SUCCESSIVE; next = in.read()) {
+        successive = next > Byte.MAX_VALUE ? successive + 1 : 0;
+      }
+      return successive == SUCCESSIVE;
+    }
+  }
 
-    try (Reader text =
-        new InputStreamReader(DataFiles.open(path), StandardCharsets.UTF_8.newDecoder())) {
+  private static boolean decodes(Path path, Charset charset) throws IOException {
+    try (Reader text = new InputStreamReader(DataFiles.open(path), charset.newDecoder())) {
       text.transferTo(Writer.nullWriter());
       return true;
     } catch (CharacterCodingException e) {
