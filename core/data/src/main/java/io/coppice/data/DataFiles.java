@@ -1,9 +1,13 @@
 package io.coppice.data;
 
+import static io.coppice.common.Preconditions.format;
+
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.HeapGuard;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -15,6 +19,19 @@ import java.util.zip.ZipException;
 
 /** Lists and opens the files of data sets, which may be compressed with gzip. */
 public final class DataFiles {
+
+  /** Any file may unpack to so many bytes. */
+  private static final long MAX_SAFE_BYTES = 500_000_000;
+
+  /** The largest compression ratio beyond that. Real tables with repeated rows reach about 50. */
+  private static final int MAX_TIMES = 100;
+
+  private static final String BOMB =
+      format(
+          "unpacks to more than %d times its size; unpack it yourself if you trust it.", MAX_TIMES);
+
+  /** Smaller needs are not to blame for a full heap. */
+  private static final int MIN_CHECKED_BYTES = 1 << 20;
 
   private DataFiles() {}
 
@@ -35,17 +52,55 @@ public final class DataFiles {
   }
 
   /** A file's content, decompressed if it starts like gzip. */
-  public static InputStream open(Path file) throws IOException {
+  public static GuardedInput open(Path file) throws IOException {
     BufferedInputStream raw = new BufferedInputStream(Files.newInputStream(file), 1 << 16);
     try {
-      raw.mark(2);
-      byte[] magic = raw.readNBytes(2);
-      raw.reset();
-      boolean gzip = magic.length == 2 && magic[0] == 0x1f && (magic[1] & 0xff) == 0x8b;
-      return gzip ? new Unpacked(file, raw) : raw;
+      if (!isGzip(raw)) {
+        return new GuardedInput(raw, file.toString());
+      }
+      return new GuardedInput(new GZIPInputStream(raw, 1 << 16), file.toString())
+          .limit(mostUnpacked(file), BOMB);
     } catch (IOException e) {
       raw.close();
       throw e;
+    }
+  }
+
+  private static boolean isGzip(BufferedInputStream raw) throws IOException {
+    raw.mark(2);
+    byte[] magic = raw.readNBytes(2);
+    raw.reset();
+    return magic.length == 2 && magic[0] == 0x1f && (magic[1] & 0xff) == 0x8b;
+  }
+
+  private static long mostUnpacked(Path file) throws IOException {
+    return Math.max(MAX_SAFE_BYTES, MAX_TIMES * Files.size(file));
+  }
+
+  /** Refuses a gzip file that unpacks to too much, before a parser spends minutes on it. */
+  public static void checkUnpacked(Path file) throws IOException {
+    try (BufferedInputStream raw = new BufferedInputStream(Files.newInputStream(file));
+        InputStream content = isGzip(raw) ? open(file) : InputStream.nullInputStream()) {
+      content.transferTo(OutputStream.nullOutputStream());
+    }
+  }
+
+  /** Refuses a file of any format whose parts unpack to too many bytes. */
+  public static void checkUnpacked(Path file, long bytes) throws IOException {
+    if (bytes > mostUnpacked(file)) {
+      throw new DataFormatException("%s %s", file, BOMB);
+    }
+  }
+
+  /** The bytes of a file, which may have at most so many megabytes. */
+  public static byte[] bytes(Path file, int megabytes) throws IOException {
+    long most = megabytes * 1_000_000L;
+    String problem = format("is larger than the limit of %,d MB.", megabytes);
+    if (Files.size(file) > most) {
+      throw new DataFormatException("%s %s", file, problem);
+    }
+    try (InputStream in = Files.newInputStream(file)) { // pipes and devices have no size
+      return new GuardedInput(in, file.toString()).limit(most, problem).readAllBytes();
     }
   }
 
@@ -60,50 +115,18 @@ public final class DataFiles {
   }
 
   /**
-   * Decompresses gzip, but refuses a decompression bomb that would keep a reader busy for minutes.
-   */
-  private static final class Unpacked extends GZIPInputStream {
-
-    private static final long MAX_SAFE_BYTES = 500_000_000;
-
-    /** The largest allowed compression ratio. Real tables with repeated rows reach about 50. */
-    private static final int MAX_TIMES = 100;
-
-    private final Path file;
-    private final long most;
-    private long read;
-
-    Unpacked(Path file, InputStream packed) throws IOException {
-      super(packed, 1 << 16);
-      this.file = file;
-      this.most = Math.max(MAX_SAFE_BYTES, MAX_TIMES * Files.size(file));
-    }
-
-    @Override
-    public int read(byte[] target, int offset, int length) throws IOException {
-      int count = super.read(target, offset, length);
-      read += Math.max(0, count);
-      if (read > most) {
-        throw new DataFormatException(
-            "%s unpacks to more than %d times its size; unpack it yourself if you trust it.",
-            file, MAX_TIMES);
-      }
-      return count;
-    }
-  }
-
-  /**
    * Reads the rest of a stream, which must be as long as its header says.
    *
    * @param where names the file in error messages
    */
   public static byte[] rest(InputStream in, String where, double size) throws IOException {
     checkSize(where, size);
-    byte[] bytes = in.readNBytes((int) size);
-    if (bytes.length < size || in.read() >= 0) {
+    byte[] bytes = new byte[(int) size];
+    int found = in.readNBytes(bytes, 0, bytes.length);
+    if (found < size || in.read() >= 0) {
       throw new DataFormatException(
           "%s is %s than its header says: %.0f bytes.",
-          where, bytes.length < size ? "shorter" : "longer", size);
+          where, found < size ? "shorter" : "longer", size);
     }
     return bytes;
   }
@@ -118,6 +141,14 @@ public final class DataFiles {
       throw new DataFormatException(
           "%s claims %,.0f MB; with this much memory, the maximum is %,.0f MB.",
           where, bytes / 1e6, most / 1e6);
+    }
+    checkRoom(where, bytes);
+  }
+
+  /** Refuses a file unless the heap has so many free bytes. */
+  public static void checkRoom(String where, double bytes) {
+    if (bytes >= MIN_CHECKED_BYTES) {
+      HeapGuard.check(where, (long) Math.min(bytes, Long.MAX_VALUE / 2.0));
     }
   }
 }

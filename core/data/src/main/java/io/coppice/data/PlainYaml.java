@@ -1,21 +1,48 @@
 package io.coppice.data;
 
+import static io.coppice.common.Preconditions.format;
 import static java.util.Map.entry;
 
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.yaml.snakeyaml.LoaderOptions;
+import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.NodeTuple;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+import org.yaml.snakeyaml.nodes.SequenceNode;
+import org.yaml.snakeyaml.reader.UnicodeReader;
 
-/** Safe parser settings and readable error messages for YAML files. */
+/** Parses YAML within limits, and gives readable error messages. */
 public final class PlainYaml {
+
+  /** The schema of 60,000 genes fits. The parser's time grows with the square of a long text. */
+  private static final int MAX_MEGABYTES = 4;
+
+  private static final int MAX_EXPANDED_CHARS = 10_000_000;
+  private static final int MAX_DEPTH = 50;
+  private static final String EXPANDS = "It expands";
+
+  /** The most memory that a value takes, with its copies in the readers. */
+  private static final int BYTES_PER_VALUE = 500;
 
   private static final List<Map.Entry<String, String>> ADVICE =
       List.of(
           entry("^Number of aliases", "it repeats a list or group by its name; write it out"),
-          entry("^Nesting|exceeds the limit", "it is too long, or too deeply nested"),
+          entry("^Nesting", "it is nested too deeply; the limit is " + MAX_DEPTH + " levels"),
+          entry(
+              "^" + EXPANDS,
+              format(
+                  "with its aliases and nested keys written out, it is past the limit of %,d characters",
+                  MAX_EXPANDED_CHARS)),
           entry("^special characters|^java", "it is not text in UTF-8"),
           entry("\\(TAB\\)", "indent with spaces, not with tabs"),
           entry("quoted scalar", "close each quotation mark, and write a backslash twice"),
@@ -23,11 +50,49 @@ public final class PlainYaml {
 
   private PlainYaml() {}
 
-  /** Refuses YAML aliases of collections, which could be recursive or expand to any size. */
-  public static LoaderOptions options() {
+  /** The content of a YAML file, unless it is too large. */
+  public static byte[] bytes(Path file) throws IOException {
+    return DataFiles.bytes(file, MAX_MEGABYTES);
+  }
+
+  /**
+   * Parses a document; null if it is empty. Aliases of collections are refused, because they could
+   * be recursive.
+   *
+   * @param where names the document if the memory is too small for it
+   * @throws YAMLException if it is malformed, or past a limit
+   */
+  public static Node parse(byte[] content, String where) {
+    long values =
+        IntStream.range(0, content.length).filter(i -> ",:-?[".indexOf(content[i]) >= 0).count();
+    DataFiles.checkRoom(where, (double) BYTES_PER_VALUE * values);
     LoaderOptions options = new LoaderOptions();
     options.setMaxAliasesForCollections(0);
-    return options;
+    options.setNestingDepthLimit(MAX_DEPTH);
+    options.setCodePointLimit(Integer.MAX_VALUE); // the size of files is limited instead
+    Node root = new Yaml(options).compose(new UnicodeReader(new ByteArrayInputStream(content)));
+    if (expandedChars(root, 0) > MAX_EXPANDED_CHARS) {
+      throw new YAMLException(EXPANDS);
+    }
+    return root;
+  }
+
+  /** The length of a node once readers have copied its aliases, and joined its keys with dots. */
+  private static long expandedChars(Node node, long prefix) {
+    return switch (node) {
+      case ScalarNode text -> text.getValue().length();
+      case SequenceNode list ->
+          list.getValue().stream().mapToLong(item -> expandedChars(item, prefix)).sum();
+      case MappingNode group -> {
+        long chars = 0;
+        for (NodeTuple entry : group.getValue()) {
+          long key = prefix + expandedChars(entry.getKeyNode(), 0);
+          chars += key + expandedChars(entry.getValueNode(), key);
+        }
+        yield chars;
+      }
+      case null, default -> 0;
+    };
   }
 
   /** What is wrong with a file, without its name and without a full stop. */

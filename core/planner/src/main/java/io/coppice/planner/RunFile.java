@@ -1,24 +1,26 @@
 package io.coppice.planner;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.NullNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
 import io.coppice.data.PlainYaml;
 import io.coppice.planner.Overrides.Source;
 import io.coppice.run.settings.Settings;
 import java.io.IOException;
-import java.io.StringReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.Mark;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
@@ -60,7 +62,9 @@ final class RunFile {
       if (!Files.exists(file)) {
         throw UserError.badInput("--file: There is no file " + file + ".");
       }
-      return Files.readString(file);
+      return UTF_8.newDecoder().decode(ByteBuffer.wrap(PlainYaml.bytes(file))).toString();
+    } catch (DataFormatException e) {
+      throw UserError.badInput(e, "--file: " + e.getMessage());
     } catch (CharacterCodingException e) {
       throw UserError.badInput(e, "--file: " + file + " is not text in UTF-8.");
     } catch (IOException e) {
@@ -72,7 +76,7 @@ final class RunFile {
     // JSON may be indented with tabs, YAML may not.
     String yaml = text.stripLeading().startsWith("{") ? text.replace('\t', ' ') : text;
     try {
-      Node root = new Yaml(PlainYaml.options()).compose(new StringReader(yaml));
+      Node root = PlainYaml.parse(yaml.getBytes(UTF_8), file.toString());
       if (root != null) {
         group("", root);
       }
@@ -80,6 +84,8 @@ final class RunFile {
       problems.add(place(e.getProblemMark()) + wrong(e));
     } catch (YAMLException e) {
       problems.add(file + ": " + wrong(e));
+    } catch (DataFormatException e) {
+      problems.add(e.getMessage());
     }
   }
 
@@ -162,7 +168,7 @@ final class RunFile {
   static JsonNode value(String text) {
     if (text.startsWith("[") || text.startsWith("{")) {
       try {
-        return json(new Yaml(PlainYaml.options()).compose(new StringReader(text)));
+        return json(PlainYaml.parse(text.getBytes(UTF_8), "The value"));
       } catch (YAMLException e) {
         return TextNode.valueOf(text); // the setting's parser reports the error
       }
@@ -179,7 +185,7 @@ final class RunFile {
       return value.isTextual() ? value.textValue() : value.toString();
     }
     List<String> items = value.valueStream().map(RunFile::text).toList();
-    return items.stream().anyMatch(item -> item.matches(".*[ ,].*"))
+    return items.stream().anyMatch(item -> item.matches("(?>.*?[ ,]).*"))
         ? String.join("\n", items)
         : "[" + String.join(", ", items) + "]";
   }

@@ -3,6 +3,7 @@ package io.coppice.common.user;
 import static io.coppice.common.Preconditions.format;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -20,6 +21,9 @@ public class DataFormatException extends IllegalArgumentException {
       Pattern.compile("(?i)(?<=^|/)(jdbc:|[a-z][\\w+.-]+:/)|\\b(password|pwd)=|:[^/]*@.*[:/(]");
 
   private static final Pattern TOPIC = Pattern.compile("kafka:/+([\\w.-]+:\\d+)/([\\w.-]+)$");
+
+  private static final Pattern JSON_LIMIT =
+      Pattern.compile("\\((\\d+), from `StreamReadConstraints\\.getMax(\\w+)");
 
   /**
    * @param message one sentence that names the file; a format for {@link String#format} if there
@@ -95,6 +99,7 @@ public class DataFormatException extends IllegalArgumentException {
         switch (e) {
           case NoSuchFileException _ -> missing(where, "file").getMessage();
           case EOFException _ -> where + " is truncated.";
+          case StreamConstraintsException limit -> where + pastLimit(limit);
           case JsonProcessingException wrong ->
               where
                   + " is not JSON: it breaks off, or has a mistake, in line "
@@ -107,6 +112,19 @@ public class DataFormatException extends IllegalArgumentException {
                   ? damaged(where)
                   : where + " cannot be read: " + e.getMessage() + ".";
         });
+  }
+
+  /** Jackson says only in its message which limit it means. */
+  private static String pastLimit(StreamConstraintsException e) {
+    Matcher limit = JSON_LIMIT.matcher(e.getOriginalMessage());
+    if (!limit.find()) {
+      return " is too large for the JSON parser.";
+    }
+    return format(
+        limit.group(2).equals("NestingDepth")
+            ? " is nested too deeply; the limit is %,d levels."
+            : " has a key or value that is too long; the limit is %,d characters.",
+        Long.parseLong(limit.group(1)));
   }
 
   /**

@@ -155,7 +155,9 @@ public final class NumpyArray {
     if (!isNumeric()) {
       throw new DataFormatException("%s has texts; it must have numbers.", where);
     }
-    double[] numbers = new double[shape.length == 0 ? 1 : shape[0] * entrySize()];
+    int count = values.capacity() / width;
+    DataFiles.checkRoom(where, (double) Double.BYTES * count);
+    double[] numbers = new double[count];
     Arrays.setAll(numbers, this::number);
     return numbers;
   }

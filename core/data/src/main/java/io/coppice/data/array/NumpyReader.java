@@ -3,6 +3,7 @@ package io.coppice.data.array;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.data.DataSource;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -39,6 +40,9 @@ public final class NumpyReader {
 
   private static final String TRAIN = "train_?(%1$s)|(%1$s)_?train";
   private static final String TEST = "test_?(%1$s)|(%1$s)_?test";
+
+  /** The memory for a sample's label and group, besides its values. */
+  private static final int BYTES_PER_SAMPLE = 150;
 
   private NumpyReader() {}
 
@@ -114,6 +118,8 @@ public final class NumpyReader {
     if (shape[0] == 0) {
       throw new DataFormatException(samples.where() + " is empty.");
     }
+    double values = (samples.isBytes() ? 1.0 : Float.BYTES) * samples.entrySize();
+    DataFiles.checkRoom(samples.where(), shape[0] * (values + BYTES_PER_SAMPLE));
   }
 
   private static Dataset dataset(NumpyArray samples, NumpyArray labels) {

@@ -6,9 +6,9 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Labels;
 import io.coppice.data.PixelScaling;
 import io.coppice.data.Samples;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -34,26 +34,29 @@ final class Cifar10Reader {
    *     label is out of range
    */
   static Dataset read(List<Path> batches) {
-    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    List<byte[]> contents = batches.stream().map(Cifar10Reader::content).toList();
+    long size =
+        contents.stream().mapToLong(records -> records.length / RECORD).sum() * SHAPE.sampleSize();
+    DataFiles.checkSize(batches.getLast().toString(), (double) size);
+    ByteBuffer all = ByteBuffer.allocate((int) size);
     IntStream.Builder labels = IntStream.builder();
-    for (Path batch : batches) {
-      byte[] records = content(batch);
+    for (byte[] records : contents) {
       for (int i = 0; i < records.length; i += RECORD) {
         labels.add(records[i] & 0xff);
-        all.write(records, i + 1, SHAPE.sampleSize());
+        all.put(records, i + 1, SHAPE.sampleSize());
       }
     }
     String place = batches.getFirst().getParent() + ": ";
     return new Dataset(
         SHAPE,
-        new Samples.OfBytes(
-            all.toByteArray(), SHAPE.sampleSize(), Optional.of(PixelScaling.CIFAR10)),
+        new Samples.OfBytes(all.array(), SHAPE.sampleSize(), Optional.of(PixelScaling.CIFAR10)),
         Labels.numbered(place, labels.build().toArray(), SHAPE.classes()));
   }
 
   private static byte[] content(Path batch) {
     byte[] content;
     try (InputStream in = DataFiles.open(batch)) {
+      DataFiles.checkUnpacked(batch);
       content = in.readAllBytes();
     } catch (IOException e) {
       throw DataFormatException.unreadable(batch.toString(), e);

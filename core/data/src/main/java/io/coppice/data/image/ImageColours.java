@@ -33,29 +33,30 @@ final class ImageColours {
     boolean isDeep = raster.getSampleModel().getSampleSize(0) > Byte.SIZE;
     Image image = new Image(colours < 3 ? 1 : 3, raster.getHeight(), raster.getWidth(), isDeep);
     long white = image.white();
-    int plane = raster.getHeight() * raster.getWidth();
-    int[] black = colours == 4 ? samples(raster, 3) : new int[0];
-    int[] opacity = model.hasAlpha() ? samples(raster, colours) : new int[0];
-    for (int c = 0; c < image.channels(); c++) {
-      int[] samples = samples(raster, c);
-      for (int i = 0; i < plane; i++) {
-        int value = samples[i];
-        if (black.length > 0) { // CMYK
-          value = (int) ((white - value) * (white - black[i]) / white);
+    int width = raster.getWidth();
+    for (int y = 0; y < raster.getHeight(); y++) { // whole planes would take four times the memory
+      int[] black = colours == 4 ? samples(raster, y, 3) : new int[0];
+      int[] opacity = model.hasAlpha() ? samples(raster, y, colours) : new int[0];
+      for (int c = 0; c < image.channels(); c++) {
+        int[] samples = samples(raster, y, c);
+        for (int x = 0; x < width; x++) {
+          int value = samples[x];
+          if (black.length > 0) { // CMYK
+            value = (int) ((white - value) * (white - black[x]) / white);
+          }
+          if (opacity.length > 0) {
+            value = onWhite(value, opacity[x], white);
+          }
+          image.set((c * raster.getHeight() + y) * width + x, value);
         }
-        if (opacity.length > 0) {
-          value = onWhite(value, opacity[i], white);
-        }
-        image.set(c * plane + i, value);
       }
     }
     return image;
   }
 
-  /** A channel in 8 bits, or in 16 if it has more. */
-  private static int[] samples(Raster raster, int channel) {
-    int[] samples =
-        raster.getSamples(0, 0, raster.getWidth(), raster.getHeight(), channel, (int[]) null);
+  /** One row of a channel in 8 bits, or in 16 if it has more. */
+  private static int[] samples(Raster raster, int row, int channel) {
+    int[] samples = raster.getSamples(0, row, raster.getWidth(), 1, channel, (int[]) null);
     int bits = raster.getSampleModel().getSampleSize(channel);
     if (bits > Byte.SIZE) {
       for (int i = 0; i < samples.length; i++) {

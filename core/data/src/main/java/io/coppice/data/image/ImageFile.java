@@ -1,25 +1,24 @@
 package io.coppice.data.image;
 
+import static io.coppice.common.Preconditions.format;
+
 import com.drew.imaging.FileType;
 import com.drew.imaging.FileTypeDetector;
-import com.drew.imaging.ImageMetadataReader;
-import com.drew.imaging.ImageProcessingException;
-import com.drew.metadata.exif.ExifIFD0Directory;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
+import io.coppice.data.GuardedInput;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.Iterator;
-import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import javax.imageio.ImageIO;
@@ -69,6 +68,12 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
    * Subsampling keeps at least this side length, so all default sizes come from the same pixels.
    */
   private static final int MIN_KEPT = OVERSAMPLING * Images.DEFAULT_MAX_SIDE;
+
+  /** The limit of JPEG. */
+  private static final int MAX_SIDE = 65_535;
+
+  /** The largest cameras have 200 million. */
+  private static final int MAX_PIXELS = 250_000_000;
 
   public static ImageFile at(Path path, String name) {
     return new ImageFile(name, () -> Files.newInputStream(path));
@@ -122,10 +127,13 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
           int step =
               Math.min(reader.getHeight(0), reader.getWidth(0))
                   / Math.max(MIN_KEPT, OVERSAMPLING * side);
-          if (step > 1 && reader.getFormatName().matches("(?i)jpe?g|png")) {
+          boolean isThinned = step > 1 && reader.getFormatName().matches("(?i)jpe?g|png");
+          if (isThinned) {
             kept.setSourceSubsampling(step, step, step / 2, step / 2);
           }
-          return ImageColours.of(reader.read(0, kept)).turned(orientation);
+          try (var _ = DecodingMemory.reserve(name, reader, isThinned ? step : 1)) {
+            return ImageColours.of(reader.read(0, kept)).turned(orientation);
+          }
         });
   }
 
@@ -134,7 +142,7 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   }
 
   private <T> T read(Reading<T> reading) throws UnusableException {
-    List<String> warnings = new ArrayList<>();
+    Set<String> warnings = new HashSet<>();
     try {
       FileType type = type();
       if (!READABLE.contains(type)) {
@@ -147,16 +155,21 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
       if (type == FileType.WebP) {
         checkLength();
       }
+      if (type == FileType.Bmp && wrapsAnotherFormat()) {
+        throw new UnusableException(this, "is a BMP with a JPEG or PNG inside; save it as that");
+      }
       int orientation = orientation(type);
-      try (ImageInputStream in = new MemoryCacheImageInputStream(content.open())) {
+      try (InputStream file = open();
+          ImageInputStream in = cached(file, type)) {
         Iterator<ImageReader> readers = ImageIO.getImageReaders(in);
         if (!readers.hasNext()) {
           throw new EOFException();
         }
         ImageReader reader = readers.next();
         try {
-          reader.setInput(in);
+          reader.setInput(in, /* seekForwardOnly= */ false, /* ignoreMetadata= */ true);
           reader.addIIOReadWarningListener((source, warning) -> warnings.add(warning));
+          checkPixels(reader.getWidth(0), reader.getHeight(0));
           T result = reading.from(reader, orientation);
           if (warnings.stream().anyMatch(ImageFile::isDamage)) {
             throw new EOFException();
@@ -173,6 +186,45 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
       throw new UnusableException(
           this,
           isCutOff ? "is truncated" : "is damaged, or a kind of image that Coppice cannot decode");
+    }
+  }
+
+  /** The file's bytes. Reading them stops before the heap is full. */
+  InputStream open() throws IOException {
+    return new GuardedInput(new BufferedInputStream(content.open()), name);
+  }
+
+  /** The TIFF decoder allocates whatever a file claims, unless it knows the file's length. */
+  private ImageInputStream cached(InputStream file, FileType type) throws IOException {
+    if (type != FileType.Tiff) {
+      return new MemoryCacheImageInputStream(file);
+    }
+    try (InputStream whole = content.open()) {
+      long length = whole.transferTo(OutputStream.nullOutputStream());
+      return new MemoryCacheImageInputStream(file) {
+        @Override
+        public long length() {
+          return length;
+        }
+      };
+    }
+  }
+
+  /** Only printers use such a BMP. Its decoder would read the inner image without any limit. */
+  private boolean wrapsAnotherFormat() throws IOException {
+    try (InputStream in = content.open()) {
+      ByteBuffer start = ByteBuffer.wrap(in.readNBytes(34)).order(ByteOrder.LITTLE_ENDIAN);
+      return start.getInt(14) >= 40 && (start.getInt(30) == 4 || start.getInt(30) == 5);
+    }
+  }
+
+  private void checkPixels(int width, int height) throws UnusableException {
+    if (Math.max(width, height) > MAX_SIDE || (long) width * height > MAX_PIXELS) {
+      throw new UnusableException(
+          this,
+          format(
+              "has %,d x %,d pixels; the limit is %,d a side, and %,d in all",
+              width, height, MAX_SIDE, MAX_PIXELS));
     }
   }
 
@@ -195,22 +247,14 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
   private static boolean isEnd(Throwable failure) {
     return failure != null
         && (failure instanceof EOFException
-            || String.valueOf(failure.getMessage()).matches("(?i).*invalid (chunk|block) length.*")
+            || String.valueOf(failure.getMessage())
+                .matches("(?i).*(invalid (chunk|block) length|segment out of stream).*")
             || isEnd(failure.getCause()));
   }
 
-  /** EXIF's number for how the camera was held; 1 is upright. */
   private int orientation(FileType type) throws IOException {
-    try (InputStream in = new BufferedInputStream(content.open())) {
-      return ImageMetadataReader.readMetadata(in, -1, type)
-          .getDirectoriesOfType(ExifIFD0Directory.class)
-          .stream()
-          .map(directory -> directory.getInteger(ExifIFD0Directory.TAG_ORIENTATION))
-          .filter(Objects::nonNull)
-          .findFirst()
-          .orElse(1);
-    } catch (ImageProcessingException e) {
-      return 1; // the decoder will say what is wrong
+    try (InputStream in = open()) {
+      return Orientation.of(in, type);
     }
   }
 }

@@ -62,7 +62,7 @@ public final class Photo {
    */
   public Photo(ImageFile file) {
     this.file = file;
-    try (InputStream in = file.content().open()) {
+    try (InputStream in = file.open()) {
       Size size = file.size();
       box = new Box(0, 0, size.width(), size.height());
       byte[] bytes = in.readAllBytes();

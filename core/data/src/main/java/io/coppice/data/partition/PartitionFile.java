@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.data.Dataset;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.stream.IntStream;
@@ -37,7 +37,7 @@ public record PartitionFile(Path file, int[][] clients, int[] initialPruningIndi
    * @throws DataFormatException if it is not such a file, or an index is negative or occurs twice
    */
   public static PartitionFile read(Path file) {
-    try (InputStream in = Files.newInputStream(file)) {
+    try (InputStream in = DataFiles.open(file)) {
       JsonNode tree = MAPPER.readTree(in);
       JsonNode clients = tree.isObject() ? tree.path("clients") : tree;
       JsonNode pruning = tree.path("initial_pruning_indices");

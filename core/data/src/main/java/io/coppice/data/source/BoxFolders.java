@@ -154,7 +154,12 @@ final class BoxFolders {
       sheet.ifPresent(found::add);
       if (sheet.isEmpty()) {
         tally.add(
-            "malformed-xml", "Skipped %s with malformed XML, or a DOCTYPE", "file", name(file));
+            "malformed-xml",
+            "Skipped %s with malformed XML, over "
+                + BoxFormats.MAX_XML_DEPTH
+                + " nested levels, or a DOCTYPE",
+            "file",
+            name(file));
       }
     }
     return found;

@@ -9,10 +9,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.data.PlainYaml;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,7 +33,6 @@ import javax.xml.parsers.ParserConfigurationException;
 import org.w3c.dom.Node;
 import org.xml.sax.SAXException;
 import org.xml.sax.helpers.DefaultHandler;
-import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.YAMLException;
 import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.ScalarNode;
@@ -82,6 +82,13 @@ final class BoxFormats {
   /** How many bytes are read to detect a file's format. */
   private static final int START = 4096;
 
+  /** The limit for the labels of one photo, and for a list of photos. */
+  private static final int MAX_MEGABYTES = 20;
+
+  static final int MAX_XML_DEPTH = 100;
+
+  private static final int BYTES_PER_PART = 250;
+
   private BoxFormats() {}
 
   static boolean isVoc(Path file) {
@@ -104,8 +111,17 @@ final class BoxFormats {
   }
 
   static String text(Path file) {
+    return new String(bytes(file), UTF_8).replace("\uFEFF", "");
+  }
+
+  /** The content of a file, if the memory suffices for each of its lines, words or tags. */
+  private static byte[] bytes(Path file) {
     try {
-      return new String(Files.readAllBytes(file), UTF_8).replace("\uFEFF", "");
+      byte[] bytes = DataFiles.bytes(file, MAX_MEGABYTES);
+      long parts =
+          IntStream.range(0, bytes.length).filter(i -> bytes[i] <= ' ' || bytes[i] == '<').count();
+      DataFiles.checkRoom(file.toString(), 4.0 * bytes.length + (double) BYTES_PER_PART * parts);
+      return bytes;
     } catch (IOException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     }
@@ -118,13 +134,16 @@ final class BoxFormats {
   static Map<String, Map<String, String>> yaml(Path file) {
     Map<String, Map<String, String>> keys = new HashMap<>();
     try {
-      if (new Yaml(PlainYaml.options()).compose(new StringReader(text(file)))
-          instanceof MappingNode all) {
+      // Comments in another encoding must not stop the parser.
+      byte[] content = new String(PlainYaml.bytes(file), UTF_8).getBytes(UTF_8);
+      if (PlainYaml.parse(content, file.toString()) instanceof MappingNode all) {
         all.getValue().forEach(key -> keys.put(word(key.getKeyNode()), values(key.getValueNode())));
       }
     } catch (YAMLException e) {
       throw new DataFormatException(
           e, "%s cannot be read as YAML: %s.", file, PlainYaml.problem(e));
+    } catch (IOException e) {
+      throw DataFormatException.unreadable(file.toString(), e);
     }
     return keys;
   }
@@ -204,6 +223,8 @@ final class BoxFormats {
     if (!lists.keySet().containsAll(List.of("images", "annotations", "categories"))) {
       return List.of();
     }
+    DataFiles.checkRoom(
+        file.toString(), BYTES_PER_PART * lists.values().stream().mapToDouble(List::size).sum());
     Map<String, String> classes = new HashMap<>();
     lists
         .get("categories")
@@ -243,7 +264,7 @@ final class BoxFormats {
    */
   private static Map<String, List<JsonNode>> lists(Path file) {
     Map<String, List<JsonNode>> lists = new HashMap<>();
-    try (JsonParser json = JSON.createParser(file.toFile())) {
+    try (JsonParser json = JSON.createParser(DataFiles.open(file))) {
       json.nextToken();
       for (String key = json.nextFieldName(); key != null; key = json.nextFieldName()) {
         if (json.nextToken() != JsonToken.START_ARRAY) {
@@ -268,6 +289,7 @@ final class BoxFormats {
     try {
       DocumentBuilderFactory factory = DocumentBuilderFactory.newDefaultInstance();
       factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
+      factory.setAttribute("jdk.xml.maxElementDepth", MAX_XML_DEPTH);
       DocumentBuilder parser = factory.newDocumentBuilder();
       parser.setErrorHandler(new DefaultHandler()); // the default one prints to stderr
       return parser;
@@ -276,11 +298,11 @@ final class BoxFormats {
     }
   }
 
-  /** Reads an XML file; empty if it is malformed, or has a document type. */
+  /** Reads an XML file; empty if it is malformed, too deep, or has a document type. */
   static Optional<Sheet> voc(Path file, String name, DocumentBuilder parser) {
     Node root;
-    try (InputStream in = Files.newInputStream(file)) {
-      root = parser.parse(in).getDocumentElement();
+    try {
+      root = parser.parse(new ByteArrayInputStream(bytes(file))).getDocumentElement();
     } catch (SAXException | IOException e) {
       return Optional.empty();
     }

@@ -15,7 +15,6 @@ import io.coppice.data.MissingValues;
 import io.coppice.data.Notation;
 import io.coppice.data.PlainYaml;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -26,7 +25,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 import org.yaml.snakeyaml.error.YAMLException;
 import org.yaml.snakeyaml.nodes.MappingNode;
@@ -34,7 +32,6 @@ import org.yaml.snakeyaml.nodes.Node;
 import org.yaml.snakeyaml.nodes.NodeTuple;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
-import org.yaml.snakeyaml.reader.UnicodeReader;
 
 /**
  * The options for reading a table, which its owner writes in {@value #FILE} beside it. Most are
@@ -246,11 +243,11 @@ public record TableOptions(
   }
 
   private static TableOptions read(Path file, Optional<String> label, ObjectNode inherited) {
-    try (InputStream in =
-        Files.exists(file, LinkOption.NOFOLLOW_LINKS)
-            ? Files.newInputStream(file)
-            : InputStream.nullInputStream()) {
-      Node document = new Yaml(PlainYaml.options()).compose(new UnicodeReader(in));
+    try {
+      Node document =
+          Files.exists(file, LinkOption.NOFOLLOW_LINKS)
+              ? PlainYaml.parse(PlainYaml.bytes(file), file.toString())
+              : null;
       TableSchema schema = TableSchema.NONE;
       Mapping mapping = new Mapping(file, false);
       if (document instanceof MappingNode keys) {

@@ -2,6 +2,7 @@ package io.coppice.learning.export;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.learning.onnx.BlendGraph;
 import io.coppice.learning.onnx.Computation;
 import io.coppice.learning.onnx.PreparationGraph;
@@ -68,7 +69,8 @@ public final class ExportedFile {
    */
   public ExportedFile(Path file) {
     try {
-      byte[] bytes = Files.readAllBytes(file);
+      byte[] bytes = DataFiles.bytes(file, Integer.MAX_VALUE / 1_000_000);
+      DataFiles.checkRoom(file.toString(), 2.0 * bytes.length);
       onnx = ModelProto.parseFrom(bytes);
       isParsedWhole = Arrays.equals(bytes, onnx.toByteArray());
     } catch (InvalidProtocolBufferException e) {

@@ -7,6 +7,8 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
+import io.coppice.data.GuardedInput;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -72,9 +74,10 @@ record OnnxSource(ModelProto model, Map<TensorProto, SparseTensor> unpacked) {
   static OnnxSource read(Path file) {
     try {
       checkSize(file, Files.size(file));
+      DataFiles.checkRoom(file.toString(), 2.0 * Files.size(file)); // the parser copies tensors
       ModelProto model;
       try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
-        CodedInputStream coded = CodedInputStream.newInstance(in);
+        CodedInputStream coded = CodedInputStream.newInstance(new GuardedInput(in, file.toString()));
         coded.setSizeLimit(Integer.MAX_VALUE);
         model = ModelProto.parseFrom(coded);
       }
@@ -189,6 +192,7 @@ record OnnxSource(ModelProto model, Map<TensorProto, SparseTensor> unpacked) {
         throw new DataFormatException("%s is too short for tensor %s.", data, tensor.getName());
       }
       checkSize(data, length);
+      DataFiles.checkRoom(data.toString(), (double) length);
       return ByteString.copyFrom(channel.map(MapMode.READ_ONLY, offset, length));
     } catch (NumberFormatException e) {
       throw new DataFormatException(

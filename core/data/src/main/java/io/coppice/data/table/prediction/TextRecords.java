@@ -10,6 +10,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.table.reading.ConnectEnvelope;
 import io.coppice.data.table.reading.JsonRows;
 import io.coppice.data.table.reading.Lines;
+import io.coppice.data.table.reading.TableLimits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -37,12 +38,6 @@ public final class TextRecords {
   /** Bytes of a schema registry's header: a zero, and the schema's id. */
   public static final int HEADER = 1 + Integer.BYTES;
 
-  /**
-   * Limits the total length of flattened field names. Each repeats its parents' names, so a small
-   * record could fill the memory.
-   */
-  private static final int MAX_TITLE_CHARS = 4_000_000;
-
   private final RowReader reader;
   private final Charset charset;
   private boolean isJson;
@@ -69,24 +64,9 @@ public final class TextRecords {
     if (!(tree instanceof ObjectNode object)) {
       throw new DataFormatException("is not a JSON object");
     }
-    if (titleChars(0, object) > MAX_TITLE_CHARS) {
-      throw new DataFormatException("has too many nested fields with long names");
-    }
     Map<String, Object> fields = new LinkedHashMap<>();
-    JsonRows.flat("", object).forEach((title, value) -> fields.put(title, plain(value)));
+    JsonRows.flat(object).forEach((title, value) -> fields.put(title, plain(value)));
     return fields;
-  }
-
-  /**
-   * The total length of the flattened field names in a value, whose own name has the length {@code
-   * own}.
-   */
-  private static long titleChars(long own, JsonNode value) {
-    long chars = own;
-    for (Map.Entry<String, JsonNode> field : value.properties()) {
-      chars += titleChars(own + 1 + field.getKey().length(), field.getValue());
-    }
-    return chars;
   }
 
   /**
@@ -192,7 +172,7 @@ public final class TextRecords {
         CsvReader.builder()
             .fieldSeparator(separator)
             .allowExtraCharsAfterClosingQuote(true)
-            .ofCsvRecord(line)
+            .build(TableLimits.csv(), line)
             .stream()
             .map(record -> record.getFields())) {
       return records.findFirst().orElse(List.of()).stream().map(String::strip).toList();

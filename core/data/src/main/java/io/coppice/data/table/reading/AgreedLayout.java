@@ -1,15 +1,17 @@
 package io.coppice.data.table.reading;
 
+import io.coppice.common.user.DataFormatException;
 import io.coppice.data.table.FileFormat;
 import io.coppice.data.table.FileFormat.Quirk;
 import io.coppice.data.table.Table;
 import io.coppice.data.table.reading.Lines.Line;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -35,9 +37,18 @@ record AgreedLayout(FileFormat format) {
           all.skip(format.hasHeader() ? format.headerAt() : format.dataAt()).iterator();
       Line head =
           format.hasHeader() && lines.hasNext() ? lines.next() : new Line(0, format.titles());
+      TableLimits.checkWidth(source.file(), head.width());
+      if (head.cells().equals(TextFile.OVERLONG)) {
+        throw new DataFormatException(
+            "%s:%d has %s.", source.file(), head.number(), TableLimits.TOO_LONG);
+      }
+      Map<String, String> units = new HashMap<>();
+      for (int c = 0; c < format.titles().size(); c++) {
+        units.putIfAbsent(format.titles().get(c), format.units().get(c));
+      }
       List<String> header =
           TableLayout.unique(TableLayout.titles(head, head.width()), table.notes());
-      if (Collections.disjoint(header, format.titles())) {
+      if (header.stream().noneMatch(units::containsKey)) {
         return Optional.empty();
       }
       int skipped = format.hasHeader() ? format.headerAt() + 1 : format.dataAt();
@@ -63,11 +74,7 @@ record AgreedLayout(FileFormat format) {
           noRows.add(line.number());
         }
       }
-      List<String> own =
-          header.stream()
-              .map(format.titles()::indexOf)
-              .map(column -> column < 0 ? "" : format.units().get(column))
-              .toList();
+      List<String> own = header.stream().map(title -> units.getOrDefault(title, "")).toList();
       return Optional.of(
           new TableLayout(source, format, header, own, skipped, at, noRows, Optional.empty()));
     }
@@ -76,6 +83,9 @@ record AgreedLayout(FileFormat format) {
   private Optional<String> fault(Line line, int width) {
     if (line.cells().equals(TextFile.UNCLOSED)) {
       return Optional.of("a quotation mark that is not closed");
+    }
+    if (line.cells().equals(TextFile.OVERLONG)) {
+      return Optional.of(TableLimits.TOO_LONG);
     }
     return line.width() > width
         ? Optional.of("too many cells")

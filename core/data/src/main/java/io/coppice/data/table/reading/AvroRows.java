@@ -2,6 +2,8 @@ package io.coppice.data.table.reading;
 
 import io.coppice.common.Buffers;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.HeapGuard;
+import io.coppice.data.DataFiles;
 import io.coppice.data.table.Table;
 import java.io.EOFException;
 import java.io.FileNotFoundException;
@@ -26,6 +28,7 @@ import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Conversion;
 import org.apache.avro.Conversions;
 import org.apache.avro.Schema;
+import org.apache.avro.SystemLimitException;
 import org.apache.avro.data.TimeConversions;
 import org.apache.avro.file.DataFileReader;
 import org.apache.avro.generic.GenericData;
@@ -56,13 +59,46 @@ public final class AvroRows {
         .forEach(TYPES::addLogicalTypeConversion);
   }
 
+  /** A cell is copied from its block into bytes, and from there into a text. */
+  private static final double BLOCK_COPIES = 3;
+
+  private static final double BYTES_PER_ROW = 150;
+
   private AvroRows() {}
 
   /** The columns of a container file, in the order of their first occurrence. */
   static Set<String> columns(Path file, Runnable onTombstone) {
     Set<String> columns = new LinkedHashSet<>();
-    forEach(file, onTombstone, row -> columns.addAll(row.keySet()));
+    open(file, records -> checkBlocks(file, records));
+    forEach(
+        file,
+        onTombstone,
+        row -> {
+          columns.addAll(row.keySet());
+          TableLimits.checkWidth(file, columns.size());
+          if (row.values().stream().mapToLong(c -> c instanceof String s ? s.length() : 0).sum()
+              > TableLimits.MAX_ROW_CHARS) {
+            throw new DataFormatException("%s has a row of %s.", file, TableLimits.TOO_LONG);
+          }
+        });
     return columns;
+  }
+
+  /** Refuses blocks that are too large, before their records are built. */
+  private static void checkBlocks(Path file, DataFileReader<Object> records) throws IOException {
+    double rows = 0;
+    long total = 0;
+    while (records.hasNext()) {
+      double count = Math.abs((double) records.getBlockCount());
+      int bytes = records.nextBlock().remaining();
+      rows += count;
+      total += bytes;
+      DataFiles.checkUnpacked(file, total);
+      if (bytes / count > TableLimits.MAX_ROW_CHARS) {
+        throw new DataFormatException("%s has a row of %s.", file, TableLimits.TOO_LONG);
+      }
+      DataFiles.checkRoom(file.toString(), BLOCK_COPIES * bytes + BYTES_PER_ROW * rows);
+    }
   }
 
   /** Adds the records of a container file to a table. */
@@ -83,20 +119,39 @@ public final class AvroRows {
 
   private static void forEach(
       Path file, Runnable onTombstone, Consumer<Map<String, Object>> action) {
+    open(
+        file,
+        records -> {
+          for (Object found : records) {
+            HeapGuard.check(file.toString(), 0);
+            if (found instanceof GenericRecord row) {
+              action.accept(cells(row));
+            } else if (found == null) {
+              onTombstone.run();
+            } else {
+              throw new DataFormatException("%s is not a table: it must hold Avro records.", file);
+            }
+          }
+          if (records.previousSync() < Files.size(file)) { // Avro ignores a truncated block
+            throw new EOFException();
+          }
+        });
+  }
+
+  private interface Reading {
+    void from(DataFileReader<Object> records) throws IOException;
+  }
+
+  private static void open(Path file, Reading reading) {
     try (DataFileReader<Object> records =
         new DataFileReader<>(file.toFile(), new GenericDatumReader<>())) {
-      for (Object found : records) {
-        if (found instanceof GenericRecord row) {
-          action.accept(cells(row));
-        } else if (found == null) {
-          onTombstone.run();
-        } else {
-          throw new DataFormatException("%s is not a table: it must hold Avro records.", file);
-        }
-      }
-      if (records.previousSync() < Files.size(file)) { // Avro ignores a truncated block
-        throw new EOFException();
-      }
+      reading.from(records);
+    } catch (SystemLimitException e) {
+      throw new DataFormatException(
+          e,
+          "%s has a block or list that unpacks to more than the limit of %,d MB.",
+          file,
+          SystemLimitException.MAX_DECOMPRESS_LENGTH / 1_000_000);
     } catch (EOFException | FileNotFoundException e) {
       throw DataFormatException.unreadable(file.toString(), e);
     } catch (IOException | AvroRuntimeException | NoClassDefFoundError e) {

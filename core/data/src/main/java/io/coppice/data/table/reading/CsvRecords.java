@@ -26,6 +26,7 @@ final class CsvRecords {
   /** The lines since the last one with an odd number of quotation marks. */
   private final List<String> pending = new ArrayList<>();
 
+  private long pendingChars;
   private long next = 1;
 
   private CsvRecords(char separator) {
@@ -45,6 +46,9 @@ final class CsvRecords {
 
   private boolean add(String line, Downstream<? super Text> out) {
     boolean isOdd = hasOddQuotes(line);
+    if (pendingChars > TableLimits.MAX_ROW_CHARS && !pending.isEmpty()) {
+      flush(out); // the quotation mark was a stray one
+    }
     if (isOdd && !pending.isEmpty()) {
       String joined = String.join("\n", pending) + "\n" + line;
       if (wellFormed.matcher(joined).matches()) {
@@ -58,6 +62,7 @@ final class CsvRecords {
     if (pending.isEmpty() && !isOdd) {
       return out.push(new Text(next++, line));
     }
+    pendingChars = (pending.isEmpty() ? 0 : pendingChars) + line.length();
     pending.add(line);
     return true;
   }

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
+import io.coppice.data.GuardedInput;
 import io.coppice.data.table.Table;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -46,8 +47,14 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   /** The full name of an Avro record or enum, such as {@code clinic.stays.Value}. */
   private static final Pattern AVRO_NAME = Pattern.compile("[\\w.]+\\.[A-Z]\\w*");
 
-  /** Equals the limit for the columns of a CSV file. */
-  private static final int MAX_KEYS = 16_384;
+  private static final String LONG_OBJECT =
+      "has an object of " + TableLimits.TOO_LONG + "; it must hold one object for each row.";
+
+  /** The most memory that the parser needs, as for a list of empty objects. */
+  private static final int BYTES_PER_CHAR = 25;
+
+  /** The parser has read up to so many bytes of the next object. */
+  private static final int READ_AHEAD = 1 << 14;
 
   /**
    * The keys of all objects, in the order of their first occurrence.
@@ -65,12 +72,16 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
         count++;
         hasGroups |= row.valueStream().map(JsonRows::plain).anyMatch(JsonNode::isContainerNode);
-        keys.addAll(flat("", row).keySet());
-        if (keys.size() > MAX_KEYS) {
-          throw new DataFormatException("%s has more than %,d keys.", file, MAX_KEYS);
+        try {
+          keys.addAll(flat(row).keySet());
+        } catch (DataFormatException e) {
+          throw new DataFormatException(e, "%s %s.", file, e.getMessage());
         }
+        TableLimits.checkWidth(file, keys.size());
       }
     }
+    // Each row gets a cell for each key, so few bytes can make a huge table.
+    DataFiles.checkRoom(file.toString(), (double) Float.BYTES * count * keys.size());
     if (count == 1 && hasGroups && isAlone) {
       throw new DataFormatException(
           "%s holds a single object; it must hold a list with an object for each row.", file);
@@ -78,16 +89,37 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
     return keys;
   }
 
-  /** Flattens a row's values. Nested fields get dotted names, such as {@code user.age}. */
-  public static Map<String, JsonNode> flat(String start, ObjectNode row) {
+  /**
+   * Flattens a row's values. Nested fields get dotted names, such as {@code user.age}.
+   *
+   * @throws DataFormatException with a phrase about the row, if these names are too long. Each
+   *     repeats those of its parents, so a small row could fill the memory
+   */
+  public static Map<String, JsonNode> flat(ObjectNode row) {
     Map<String, JsonNode> values = new LinkedHashMap<>();
-    for (Map.Entry<String, JsonNode> field : row.properties()) {
-      String key = start + field.getKey();
-      JsonNode value = plain(field.getValue());
-      values.putAll(
-          value instanceof ObjectNode inner ? flat(key + ".", inner) : Map.of(key, value));
-    }
+    flatten("", row, values, 0);
     return values;
+  }
+
+  /** Returns the total length of all names so far. */
+  private static long flatten(
+      String start, ObjectNode group, Map<String, JsonNode> values, long before) {
+    long chars = before;
+    for (Map.Entry<String, JsonNode> field : group.properties()) {
+      String key = start + field.getKey();
+      chars += key.length();
+      if (chars > TableLimits.MAX_ROW_CHARS) {
+        throw new DataFormatException(
+            "has too many nested fields with long names: " + TableLimits.TOO_LONG);
+      }
+      JsonNode value = plain(field.getValue());
+      if (value instanceof ObjectNode inner) {
+        chars = flatten(key + ".", inner, values, chars);
+      } else {
+        values.put(key, value);
+      }
+    }
+    return chars;
   }
 
   /** Avro's JSON wraps an optional value in its type, as in {@code {"double": 80.5}}. */
@@ -115,19 +147,33 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       throws IOException {
     if (skipsBroken && hasLines(file)) {
       LineNumberReader text = text(file);
-      String broken = "%s:%s is not a JSON object in UTF-8";
-      Runnable reportLine =
-          () -> onBroken.accept(broken.formatted(file.getFileName(), text.getLineNumber()));
       return text.lines()
           .filter(line -> !line.isBlank())
-          .<JsonNode>mapMulti((line, next) -> parse(line).ifPresentOrElse(next, reportLine))
+          .<JsonNode>mapMulti(
+              (line, next) ->
+                  parse(file, line)
+                      .ifPresentOrElse(
+                          next, () -> onBroken.accept(broken(file, text.getLineNumber(), line))))
           .onClose(() -> Lines.close(text));
     }
-    MappingIterator<JsonNode> values =
-        MAPPER.readerFor(JsonNode.class).readValues(DataFiles.open(file));
+    GuardedInput in = DataFiles.open(file);
+    Runnable allowRow = () -> in.limit(TableLimits.MAX_ROW_CHARS + READ_AHEAD, LONG_OBJECT);
+    allowRow.run();
+    MappingIterator<JsonNode> values = MAPPER.readerFor(JsonNode.class).readValues(in);
     return StreamSupport.stream(
             Spliterators.spliteratorUnknownSize(values, Spliterator.ORDERED), false)
+        .peek(_ -> allowRow.run())
         .onClose(() -> Lines.close(values));
+  }
+
+  private static String broken(Path file, int number, String line) {
+    return "%s:%s %s"
+        .formatted(
+            file.getFileName(),
+            number,
+            line.length() > TableLimits.MAX_ROW_CHARS
+                ? "has " + TableLimits.TOO_LONG
+                : "is not a JSON object in UTF-8");
   }
 
   /**
@@ -137,17 +183,21 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   private static boolean hasLines(Path file) throws IOException {
     try (LineNumberReader text = text(file)) {
       return file.toString().matches("(?i).*\\.(jsonl|ndjson)(\\.gz)?")
-          && text.lines().anyMatch(line -> line.startsWith("{") && parse(line).isPresent());
+          && text.lines().anyMatch(line -> line.startsWith("{") && parse(file, line).isPresent());
     }
   }
 
   /** Opens a file with one character per byte, so that the parser sees the original bytes. */
   private static LineNumberReader text(Path file) throws IOException {
     return new LineNumberReader(
-        new InputStreamReader(DataFiles.open(file), StandardCharsets.ISO_8859_1));
+        new CutLines(new InputStreamReader(DataFiles.open(file), StandardCharsets.ISO_8859_1)));
   }
 
-  private static Optional<JsonNode> parse(String line) {
+  private static Optional<JsonNode> parse(Path file, String line) {
+    if (line.length() > TableLimits.MAX_ROW_CHARS) {
+      return Optional.empty();
+    }
+    DataFiles.checkRoom(file.toString(), (double) BYTES_PER_CHAR * line.length());
     try {
       return Optional.of(
               MAPPER
@@ -186,7 +236,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
   }
 
   private List<String> cells(ObjectNode row) {
-    Map<String, JsonNode> values = flat("", row);
+    Map<String, JsonNode> values = flat(row);
     return keys.stream()
         .map(key -> values.getOrDefault(key, NullNode.instance))
         .map(value -> value.isNull() ? "" : value.isArray() ? value.toString() : value.asText())

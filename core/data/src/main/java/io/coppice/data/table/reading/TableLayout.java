@@ -60,6 +60,11 @@ record TableLayout(
 
   private static final int SAMPLE = 1000;
 
+  /** A wide table has a sample of fewer lines, because a thousand would fill the memory. */
+  private static final int SAMPLE_BYTES = 16_000_000;
+
+  private static final long CELL_BYTES = 48;
+
   private static final int MIN_LINES = 5;
 
   /** Share of the lines that must have the same number of cells. */
@@ -89,9 +94,14 @@ record TableLayout(
     }
 
     static Sample of(Lines source) throws IOException {
-      List<Line> lines;
+      List<Line> lines = new ArrayList<>();
       try (Stream<Line> all = source.read()) {
-        lines = all.limit(SAMPLE).toList();
+        long size = 0;
+        Iterator<Line> rest = all.iterator();
+        while (lines.size() < SAMPLE && size < SAMPLE_BYTES && rest.hasNext()) {
+          lines.add(rest.next());
+          size += lines.getLast().cells().stream().mapToLong(c -> CELL_BYTES + c.length()).sum();
+        }
       }
       Map<Integer, Integer> counts = new TreeMap<>(Comparator.reverseOrder());
       lines.forEach(line -> counts.merge(line.cells().size(), 1, Integer::sum));

@@ -4,6 +4,7 @@ import static io.coppice.common.Preconditions.format;
 
 import de.siegmar.fastcsv.reader.CsvParseException;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.table.AgreedSchema;
@@ -96,6 +97,7 @@ public final class TableReader {
     List<Set<String>> byFile = new ArrayList<>();
     for (Path file : files) {
       try {
+        DataFiles.checkUnpacked(file);
         Runnable onTombstone = () -> ChangeLog.checkTombstone(file, options);
         if (file.toString().matches(AVRO)) {
           byFile.add(AvroRows.columns(file, onTombstone));
@@ -104,10 +106,15 @@ public final class TableReader {
         }
       } catch (IOException e) {
         throw DataFormatException.unreadable(file.toString(), e);
+      } catch (RuntimeException e) { // iterators wrap the parser's errors
+        throw !(e instanceof DataFormatException) && e.getCause() instanceof IOException cause
+            ? DataFormatException.unreadable(file.toString(), cause)
+            : e;
       }
     }
     byFile.removeIf(Set::isEmpty);
     List<String> all = byFile.stream().flatMap(Set::stream).distinct().toList();
+    files.forEach(file -> TableLimits.checkWidth(file, all.size()));
     all.stream()
         .filter(name -> !byFile.stream().allMatch(titles -> titles.contains(name)))
         .forEach(
@@ -197,9 +204,12 @@ public final class TableReader {
       case null, default ->
           new DataFormatException(
               e,
-              "%s:%s has too many cells, or one that is too long; is a quotation mark not closed?",
+              "%s:%s has %s",
               file,
-              line.isEmpty() ? "1" : line);
+              line.isEmpty() ? "1" : line,
+              e.getMessage().endsWith(" fields")
+                  ? TableLimits.TOO_WIDE + "."
+                  : TableLimits.TOO_LONG + "; is a quotation mark not closed?");
     };
   }
 

@@ -20,6 +20,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -35,6 +36,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
   static final char BLANK = ' ';
 
   static final List<String> UNCLOSED = List.of("\"\n");
+  static final List<String> OVERLONG = List.of("\"\n\n");
 
   private static final Charset WINDOWS = Charset.forName("windows-1252");
 
@@ -127,7 +129,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
    * The lines of a text file, cut into cells.
    *
    * @param isStrict whether to read {@link CsvRecords}; one with an open quotation mark has the
-   *     cells {@link #UNCLOSED}
+   *     cells {@link #UNCLOSED}, and one past the limit {@link #OVERLONG}
    */
   record Separated(Path file, String encoding, String separator, boolean isStrict)
       implements Lines {
@@ -138,6 +140,7 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       CsvReaderBuilder parser =
           CsvReader.builder()
               .fieldSeparator(mark)
+              .maxBufferSize(TableLimits.MAX_ROW_CHARS + BUFFER)
               .extraFieldStrategy(FieldMismatchStrategy.IGNORE)
               .missingFieldStrategy(FieldMismatchStrategy.IGNORE)
               .allowExtraCharsAfterClosingQuote(true);
@@ -146,26 +149,29 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
       Reader text = mark == BLANK ? new SingleBlanks(text()) : text();
       Stream<Line> lines =
           isStrict
-              ? CsvRecords.of(new BufferedReader(text).lines(), mark)
+              ? CsvRecords.of(new BufferedReader(new CutLines(text)).lines(), mark)
                   .map(record -> new Line(record.line(), cells(record.content(), quoted, parser)))
-              : parser.ofCsvRecord(text).stream()
+              : parser.build(TableLimits.csv(), text).stream()
                   .map(record -> new Line(record.getStartingLineNumber(), record.getFields()));
       return lines.onClose(() -> Lines.close(text));
     }
 
     private static List<String> cells(String record, String quoted, CsvReaderBuilder parser) {
+      if (record.length() > TableLimits.MAX_ROW_CHARS) {
+        return OVERLONG;
+      }
       if (record.indexOf('"') < 0) { // a parser for each line would take most of the time
-        return Arrays.asList(record.split(quoted, -1));
+        return Arrays.asList(record.split(quoted, TableLimits.MAX_COLUMNS + 1));
       }
       try {
         List<String> cells =
-            parser.ofCsvRecord(record + "\n").stream()
+            parser.build(TableLimits.csv(), record + "\n").stream()
                 .map(CsvRecord::getFields)
                 .findFirst()
                 .orElse(List.of(""));
         return !record.contains("\n") && cells.getLast().endsWith("\n") ? UNCLOSED : cells;
-      } catch (CsvParseException e) {
-        return UNCLOSED;
+      } catch (CsvParseException e) { // only the limit of columns is left
+        return Collections.nCopies(TableLimits.MAX_COLUMNS + 1, "?");
       }
     }
 
