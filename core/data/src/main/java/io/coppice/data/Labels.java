@@ -55,7 +55,7 @@ public record Labels(
   private static final Pattern WHOLE = Pattern.compile("-?[0-9]{1,18}");
 
   private static final Pattern NUMBER =
-      Pattern.compile("[-+]?(\\d+\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,3})?");
+      Pattern.compile("[-+]?(\\d++\\.?\\d*|\\.\\d+)([eE][-+]?\\d{1,3})?");
 
   /** Marks a sample without a label, or a class that the run does not know. */
   public static final int NONE = -1;
@@ -307,7 +307,7 @@ public record Labels(
   private static List<String> parts(String name) {
     return List.of(
         name.replaceAll("[\\[\\]'\"]", "")
-            .split(name.matches(".*[;,+&/].*") ? " *[;,+&/] *" : " +"));
+            .split(name.matches("[^;,+&/]*") ? " +" : "(?:(?<! ) ++)?[;,+&/] *"));
   }
 
   /** Counts the given samples by class name. */

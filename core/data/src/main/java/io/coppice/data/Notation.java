@@ -16,9 +16,9 @@ public enum Notation {
   private static final String CURRENCIES = "CHF|EUR|GBP|USD";
 
   /** Currency and percent signs around a number, which are ignored. */
-  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|" + CURRENCIES + ")*";
+  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|" + CURRENCIES + ")*+";
 
-  /** Longer cells are not parsed as numbers, because the regular expression could take hours. */
+  /** Longer cells are not parsed as numbers, because the parser is recursive. */
   private static final int MAX_CHARS = 100;
 
   private static final int MAX_FAST_DIGITS = 15;

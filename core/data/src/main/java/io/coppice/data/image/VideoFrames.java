@@ -21,14 +21,16 @@ record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements Sample
 
   /**
    * File names of video frames, whose first capturing group identifies the clip: {@code
-   * yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}.
+   * yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}. Each starts only at the
+   * start of a name, so that a search takes linear time.
    */
   private static final List<Pattern> NAMES =
       List.of(
-          Pattern.compile("(?i)([^/]+?)[-_ ./]*(?:frame|frm)[-_ ]?\\d+[^/]*$"),
           Pattern.compile(
-              "(?i)([^/]*(?<![a-z])(?:clip|video|vid|seq|sequence|scene)[-_ ]?\\d+)[-_ /]"),
-          Pattern.compile("(?i)([^/]+)[._](?:mp4|avi|mov|mkv)[-_ /]"));
+              "(?i)(?<![^/])([^/]+?)[-_ ./]{0,255}+(?:frame|frm)[-_ ]?\\d[^/]{0,255}+$"),
+          Pattern.compile(
+              "(?i)(?<![^/])([^/]*(?<![a-z])(?:clip|video|vid|seq|sequence|scene)[-_ ]?\\d+)[-_ /]"),
+          Pattern.compile("(?i)(?<![^/])([^/]+)[._](?:mp4|avi|mov|mkv)[-_ /]"));
 
   /**
    * Two images are frames of one video if their pixel distance is below this share of the mean

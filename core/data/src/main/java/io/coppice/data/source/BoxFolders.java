@@ -63,6 +63,9 @@ final class BoxFolders {
 
   private static final String CLASS_LISTS = "(?i)(classes|labels)\\.txt|.*\\.(names|labels)";
 
+  /** The suffixes of a path take memory in the square of its length. */
+  private static final int MAX_PATH_CHARS = 1000;
+
   private final Path root;
   private final ImageFolders folders;
 
@@ -124,7 +127,7 @@ final class BoxFolders {
     for (Part part : List.of(Part.TRAIN, Part.TEST, Part.VALIDATION)) {
       files.stream()
           .filter(file -> file.getFileName().toString().matches("(?i)(" + part.words + ")\\.txt"))
-          .filter(file -> !name(file).matches("(?i).*ImageSets/(Layout|Segmentation|Action)/.*"))
+          .filter(file -> !name(file).matches("(?is).*ImageSets/(Layout|Segmentation|Action)/.*"))
           .forEach(list -> readList(list, part));
     }
     return true;
@@ -216,7 +219,7 @@ final class BoxFolders {
   private void readParts(Path file, Map<String, Map<String, String>> keys) {
     for (String key : List.of("train", "test", "val")) {
       for (String value : keys.getOrDefault(key, Map.of()).values()) {
-        Path path = file.resolveSibling(value.replaceFirst("^(\\.+/)+", "")).normalize();
+        Path path = file.resolveSibling(value.replaceFirst("^(\\.++/)++", "")).normalize();
         if (folders.otherFiles().stream().anyMatch(other -> other.normalize().equals(path))) {
           readList(path, Part.of(Path.of(key)));
         } else if (!value.isEmpty()) {
@@ -245,7 +248,7 @@ final class BoxFolders {
   private static List<String> ends(String path) {
     String plain = Notation.composed(path).replace('\\', '/').replaceFirst("\\.[^./]+$", "");
     return Stream.iterate(
-            plain,
+            plain.substring(Math.max(0, plain.length() - MAX_PATH_CHARS)),
             end -> end != null,
             end -> end.contains("/") ? end.substring(end.indexOf('/') + 1) : null)
         .toList();
@@ -264,7 +267,7 @@ final class BoxFolders {
               .filter(
                   photo ->
                       !hasOwnPhotos || List.of(part, Part.NONE).contains(part(photo.getParent())))
-              .filter(photo -> !name(photo).matches("(?i)(.*/)?(masks?|segmentation\\w*)/.*"))
+              .filter(photo -> !name(photo).matches("(?is)(.*/)?(masks?|segmentation\\w*)/.*"))
               .toList();
       if (!possible.isEmpty()) {
         List<Path> nearest = best(possible, photo -> nearness(photo, file));

@@ -77,7 +77,7 @@ final class BoxFormats {
   private static final Pattern COCO =
       Pattern.compile("\"(info|licenses|images|annotations|categories)\"\\s*:\\s*[\\[{]");
   private static final Pattern YOLO =
-      Pattern.compile("(?m)^\\W*\\d+(\\.0*)?([ \\t]+[-+.\\deE]+){4}");
+      Pattern.compile("(?m)^[^\\w\\v]*+\\d+(\\.0*)?([ \\t]+[-+.\\deE]+){4}");
 
   /** How many bytes are read to detect a file's format. */
   private static final int START = 4096;

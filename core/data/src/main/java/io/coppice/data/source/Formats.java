@@ -34,7 +34,7 @@ final class Formats {
   private static final String OTHER_TABLES = "txt|data|dat|json|jsonl|ndjson";
 
   /** Matches a competition's sample submission, which is not training data. */
-  private static final String SUBMISSION = "(?i).*submission.*";
+  private static final String SUBMISSION = "(?is).*submission.*";
 
   private static final String NO_DATA = "(?i)(read.?me|licen[cs]e|copying|requirements)\\b.*";
 
@@ -234,7 +234,7 @@ final class Formats {
   }
 
   static List<Path> named(List<Path> entries, String words) {
-    String form = "(?i)([^=]*[-_. ])?(" + words + ")([-+_. 0-9][^=]*)?";
+    String form = "(?i)(?![^=]*=)([^=]*[-_. ])?(" + words + ")([-+_. 0-9][^=]*)?";
     return entries.stream().filter(entry -> entry.getFileName().toString().matches(form)).toList();
   }
 

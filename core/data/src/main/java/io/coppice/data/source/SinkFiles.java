@@ -13,12 +13,12 @@ final class SinkFiles {
    * Files without rows: temporary files, markers such as {@code _SUCCESS}, and Kafka's keys and
    * headers.
    */
-  private static final String NO_ROWS = "[_+].*|.*[._]tmp(\\..*)?|.*\\.(keys|headers)\\..*";
+  private static final String NO_ROWS = "(?s)[_+].*|.*[._]tmp(\\..*)?|.*\\.(keys|headers)\\..*";
 
   /**
    * File names of sink connectors ({@code topic+partition+offset}) and of Spark ({@code part-N}).
    */
-  private static final String WRITTEN = ".*\\+\\d+\\+\\d+\\..*|part-\\d+.*";
+  private static final String WRITTEN = "(?s).*\\+\\d+\\+\\d+\\..*|part-\\d+.*";
 
   private SinkFiles() {}
 

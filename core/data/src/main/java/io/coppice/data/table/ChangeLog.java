@@ -67,7 +67,7 @@ public final class ChangeLog {
 
   /** Matches the fields in which a change event nests the row's old or new values. */
   private static final Predicate<String> IMAGE =
-      oneOf("(.*\\.)?(before|after|data|columnvalues|newimage)(\\..*)?");
+      oneOf("(?s)(.*\\.)?(before|after|data|columnvalues|newimage)(\\..*)?");
 
   private static final String AFTER = "after.";
 

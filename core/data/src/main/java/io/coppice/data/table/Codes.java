@@ -13,10 +13,10 @@ final class Codes {
 
   private static final Pattern SYSTEM =
       Pattern.compile(
-          "((main|primary|secondary|principal|admission|discharge|diagnosis|procedure|ms|apr) )*(icd|atc|drg|cpt|hcpcs|loinc|snomed|naics|nace|isco)( ?(\\d+|cm|gm|code))*");
+          "((main|primary|secondary|principal|admission|discharge|diagnosis|procedure|ms|apr) )*+(icd|atc|drg|cpt|hcpcs|loinc|snomed|naics|nace|isco)( ?(\\d++|cm|gm|code))*+");
   private static final Pattern CODED =
       Pattern.compile(
-          "((main|primary|secondary|principal|admission|discharge) )?(diag(nos[ei]s?)?|procedure)( ?(\\d+|code|id))*"
+          "((main|primary|secondary|principal|admission|discharge) )?(diag(nos[ei]s?)?|procedure)( ?(\\d++|code|id))*+"
               + "|(.* )?(type|kind|category|status|disposition|reason|method|mode|error|fault|(admission|referral) source) (id|code|cd)");
 
   /**

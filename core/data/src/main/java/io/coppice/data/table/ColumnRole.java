@@ -80,7 +80,7 @@ public enum ColumnRole {
   private static final String DESCRIPTION =
       "(.* )?(medications?|medicines?|meds?|drugs?|medikament|treatment|therapy|procedure|surgery"
           + "|diagnos[ei]s|disease|condition|symptoms?|allerg(y|ies)|complaint|reason|product"
-          + "|comments?|notes?|remarks?|description)( (name|code|text|\\d+))*";
+          + "|comments?|notes?|remarks?|description)( (name|code|text|\\d+))*+";
 
   private static final String CLASS =
       "(.* )?(labels?|class(es)?|klasse|code|species|letter|character|cluster|group|topic|fault)"
@@ -104,7 +104,7 @@ public enum ColumnRole {
       "(.* )?(surv(ival)?( ?time)?|follow ?up|lenfol|tte|überleben\\S*"
           + "|(fu|os|[dpre]fs|dss|event) ?(time|days|months|years)"
           + "|(time|days|months|years) (to|until) (event|death|failure|relapse|recurrence))( .*)?";
-  private static final String DURATION = "((time|duration|days?|weeks?|months|years) ?)+";
+  private static final String DURATION = "((time|duration|days?|weeks?|months|years) ?)++";
   private static final String EVENT =
       "((vital|os|[dpre]fs|survival) )?status|(.* )?(event|fu?stat|"
           + "death|dead|died|deceased|cens(or(ed)?)?|relapse|recurrence)( .*)?";

@@ -85,7 +85,7 @@ public final class MappingAdvice {
    * Heart-Rate} for {@code heart_rate}.
    */
   private static boolean hasTitle(Column column, String name) {
-    return letters(column.title().replaceFirst(".*\\.", "")).equals(letters(name))
+    return letters(column.title().replaceFirst("^.*\\.", "")).equals(letters(name))
         || letters(column.title()).equals(letters(name));
   }
 

@@ -129,7 +129,7 @@ public final class RowWindows {
   }
 
   private boolean namesSeries(String title) {
-    String inner = options.mapping().name(title).replaceFirst(".*\\.", "");
+    String inner = options.mapping().name(title).replaceFirst("^.*\\.", "");
     return options
         .together()
         .map(name -> name.equalsIgnoreCase(title) || name.equalsIgnoreCase(inner))

@@ -25,7 +25,8 @@ public interface Lines {
      */
     String cell(int position) {
       String cell = position < cells.size() ? cells.get(position).strip() : "";
-      return cell.indexOf('\n') < 0 ? cell : cell.replaceAll("\\s*\\R\\s*", " ");
+      // Without the lookbehind, each blank of a long run would start another search.
+      return cell.indexOf('\n') < 0 ? cell : cell.replaceAll("(?:(?<!\\s)\\s+)?\\R\\s*", " ");
     }
 
     /** Number of cells without empty ones at the end. */

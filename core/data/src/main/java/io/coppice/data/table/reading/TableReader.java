@@ -20,6 +20,7 @@ import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -35,7 +36,7 @@ public final class TableReader {
   private static final String AVRO = "(?i).*\\.avro";
 
   /** Spark moves a column into the names of folders, such as {@code ward=east}. */
-  private static final Pattern FOLDER_KEY = Pattern.compile("([\\w.-]+)=[^/]*/");
+  private static final Pattern FOLDER_KEY = Pattern.compile("(?<![\\w.-])([\\w.-]++)=[^/]*");
 
   /**
    * Partition keys of Kafka's sink connectors. They were never columns, so they need no warning.
@@ -62,7 +63,8 @@ public final class TableReader {
       }
     }
     files.stream()
-        .flatMap(file -> FOLDER_KEY.matcher(options.relative(file).toString()).results())
+        .map(file -> Objects.toString(options.relative(file).getParent(), ""))
+        .flatMap(folders -> FOLDER_KEY.matcher(folders).results())
         .map(folder -> folder.group(1))
         .distinct()
         .filter(key -> !key.matches(USUAL_KEYS) && table.any(key).isEmpty())
