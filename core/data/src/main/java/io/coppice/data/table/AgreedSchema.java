@@ -105,7 +105,11 @@ public record AgreedSchema(
 
   /** The columns that came after the owner's consent. */
   public List<String> added() {
-    return columns.keySet().stream().filter(title -> columns.get(title).added).toList();
+    return columns.keySet().stream().filter(this::wasAddedLater).toList();
+  }
+
+  public boolean wasAddedLater(String title) {
+    return columns.containsKey(title) && columns.get(title).added;
   }
 
   /** The formats that a file may have: its own, or for a new name those of the other files. */

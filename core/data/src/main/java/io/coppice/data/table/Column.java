@@ -63,8 +63,8 @@ public final class Column {
   private Column original = this;
 
   private boolean keepsWords;
-  private float[] numbers = new float[1024];
-  private int[] words = new int[1024];
+  private float[] numbers = new float[16];
+  private int[] words = new int[16];
 
   private final List<String> dictionary = new ArrayList<>(List.of(""));
   private Map<String, Integer> ids = new HashMap<>(Map.of("", EMPTY));

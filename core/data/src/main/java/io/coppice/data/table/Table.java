@@ -74,7 +74,7 @@ public final class Table {
   private final Map<String, Column> all = new LinkedHashMap<>();
 
   /** The number of each row in its file. */
-  private long[] lines = new long[1024];
+  private long[] lines = new long[16];
 
   private int rows;
 
@@ -278,6 +278,7 @@ public final class Table {
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     Optional<Column> machine =
         options.together().filter(_ -> options.window() > 1).flatMap(this::any);
+    List<Column> others = columns();
     List<TimeColumn> found =
         TimeColumn.among(
             allColumns().stream()
@@ -287,7 +288,7 @@ public final class Table {
                     column ->
                         options.window() > 1
                             || DateParts.isOne(column)
-                            || !ColumnRole.isSurvivalTime(column, columns()))
+                            || !ColumnRole.isSurvivalTime(column, others))
                 .toList(),
             row -> machine.isPresent() ? machine.get().word(row) : 0,
             notes);
@@ -348,12 +349,13 @@ public final class Table {
    */
   public void begin(Path file, String place, List<String> header) {
     List<String> names = new ArrayList<>();
+    Set<String> titles = new HashSet<>(header);
     targets.clear();
     for (String title : header) {
       String name =
           find(title)
               .map(Column::name)
-              .filter(found -> !header.contains(found))
+              .filter(found -> !titles.contains(found))
               .orElse(Notation.composed(title));
       // Pandas writes the index of its rows as a first column without a name.
       String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
@@ -704,20 +706,22 @@ public final class Table {
   private List<String> described() {
     List<String> labels = options.label().map(List::of).orElse(LabelColumn.DEFAULT_NAMES);
     boolean lacksLabel = LabelColumn.byTitle(this, Optional.empty()).isEmpty();
+    List<String> unknown =
+        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
     return options.schema().columns().keySet().stream()
         .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
         .filter(title -> !(lacksLabel && labels.contains(title)))
-        .filter(title -> !isDropped(title))
+        .filter(title -> all.containsKey(title) || !isDropped(title, unknown))
         .toList();
   }
 
   /**
    * Whether a column was removed since an earlier version of the table, and not just misspelt. That
    * is tolerated, because some runs may not need the column.
+   *
+   * @param unknown the titles that no earlier version had
    */
-  private boolean isDropped(String title) {
-    List<String> unknown =
-        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
+  private boolean isDropped(String title, List<String> unknown) {
     return options.guess(title).isPresent() && NearMiss.of(title, unknown).isEmpty();
   }
 

@@ -13,9 +13,11 @@ import io.coppice.data.table.checks.SamplingRate;
 import io.coppice.data.table.prediction.Row.Cell;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
@@ -39,19 +41,20 @@ public final class NewRows {
     this.samples = samples;
     this.model = model;
     encoder = new RowEncoder(model);
-    List<Column> categories = new ArrayList<>();
+    Set<Column> categories = new HashSet<>();
     for (Feature feature : model.columns()) {
       read.put(feature, MappingAdvice.require(samples, feature, model.columns()));
       if (feature instanceof Feature.Category) {
         categories.add(read.get(feature));
       }
     }
+    Set<Column> features = new HashSet<>(read.values());
     // For windows, also copy categorical features, which may identify the machine.
     others =
         samples.table().allColumns().stream()
             .filter(
                 column ->
-                    !read.containsValue(column)
+                    !features.contains(column)
                         || (samples.length() > 1 && categories.contains(column)))
             .toList();
     read.replaceAll((feature, column) -> column.readAs(feature));

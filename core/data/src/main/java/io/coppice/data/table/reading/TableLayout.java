@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -153,11 +154,12 @@ record TableLayout(
   /** Tells columns of the same name apart. */
   static List<String> unique(List<String> names, Notes notes) {
     Set<String> used = new HashSet<>();
+    Map<String, Integer> repeats = new HashMap<>();
     List<String> unique = new ArrayList<>();
     for (String name : names) {
       String free = name;
-      for (int i = 2; !free.isEmpty() && !used.add(free); i++) {
-        free = name + " (" + i + ")";
+      while (!free.isEmpty() && !used.add(free)) {
+        free = name + " (" + (1 + repeats.merge(name, 1, Integer::sum)) + ")";
       }
       if (!free.equals(name)) {
         notes.warnItem(

@@ -239,7 +239,7 @@ public final class ExpectedSchema {
   private void noteIfNew(Column column, List<SchemaDifference> found) {
     Optional<AgreedSchema> agreed = table.orElseThrow().options().agreed();
     if (kinds.get(column) != ExpectedKind.MISSING
-        && agreed.filter(schema -> schema.added().contains(column.title())).isPresent()) {
+        && agreed.filter(schema -> schema.wasAddedLater(column.title())).isPresent()) {
       found.add(new SchemaDifference.NewColumn(column.name()));
     }
   }

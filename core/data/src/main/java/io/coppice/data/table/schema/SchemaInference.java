@@ -23,8 +23,10 @@ import java.math.RoundingMode;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -56,6 +58,8 @@ public final class SchemaInference {
   private final TableSamples samples;
   private final TableOptions options;
   private final DataSpec proposed;
+  private final Set<String> ignored;
+  private final TableReview review;
 
   /**
    * Infers the schema of a table.
@@ -73,6 +77,8 @@ public final class SchemaInference {
                         "Only a table has a schema, and these data are images or arrays."));
     options = samples.table().options();
     proposed = data.spec();
+    ignored = new HashSet<>(proposed.ignored());
+    review = new TableReview(samples, data, new Notes());
   }
 
   /**
@@ -201,7 +207,7 @@ public final class SchemaInference {
     if (column.role() == ColumnRole.VALUES) {
       if (!column.isNumber()
           && column.different() > FEW
-          && proposed.ignored().contains(column.name())) {
+          && ignored.contains(column.name())) {
         return Kind.UNUSED; // free text
       }
       return column.isNumber() ? Kind.NUMBER : Kind.CATEGORY;
@@ -298,10 +304,10 @@ public final class SchemaInference {
   }
 
   private List<String> frequent(Column column) {
-    if (proposed.ignored().contains(column.name())) {
+    if (ignored.contains(column.name())) {
       return List.of();
     }
-    return new TableReview(samples, data, new Notes()).frequent(column.original());
+    return review.frequent(column.original());
   }
 
   /** Quotes a text for YAML if needed. A JSON string is valid YAML. */

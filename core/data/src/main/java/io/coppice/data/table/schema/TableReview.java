@@ -140,11 +140,9 @@ public final class TableReview {
    */
   public static List<String> usedColumns(TableSamples samples, Dataset labelled) {
     TableReview review = new TableReview(samples, labelled, new Notes());
-    review.review(_ -> {});
-    return Stream.concat(
-            review.names.stream().filter(name -> !review.ignored.contains(name)),
-            samples.label().stream())
-        .toList();
+    List<String> used = new ArrayList<>();
+    review.review(column -> used.add(column.name()));
+    return Stream.concat(used.stream(), samples.label().stream()).toList();
   }
 
   private void review(Consumer<Column> ifUsed) {
