@@ -94,6 +94,14 @@ class HostileFilesTest {
   }
 
   @Test
+  void settingsPastALimitAreRefused() throws IOException {
+    String yaml = "data:\n  classes: [&a " + "x".repeat(1000) + ", *a".repeat(20_000) + "]\n";
+    String file = Files.writeString(directory.resolve("run.yaml"), yaml).toString();
+    refuses("the limit of 10,000,000 characters.", "run", "start", "--dry-run", "--file", file);
+    refuses("larger than the limit of 4 MB.", "run", "start", "--dry-run", "--file", "/dev/zero");
+  }
+
+  @Test
   @Tag("slow")
   void tablesThatNeverEndAreRefused() throws IOException {
     String label = "kind (a, b), size (2 values). Choose with --label kind";
@@ -102,10 +110,10 @@ class HostileFilesTest {
     String brackets = signs.replace("$", "(").replace("1x", "1" + ")".repeat(60_000));
     refusesTable(label, "brackets.csv", brackets.getBytes(UTF_8));
     String rows =
-        IntStream.range(0, 20_000)
+        IntStream.range(0, 120_000)
             .mapToObj("{\"k%d\": 1}"::formatted)
             .collect(Collectors.joining(",", "[", "]"));
-    String keys = "has more than 16,384 keys.";
+    String keys = "has more than the limit of 100,000 columns.";
     refusesTable(keys, "keys.json", rows.getBytes(UTF_8));
     ByteArrayOutputStream packed = new ByteArrayOutputStream();
     try (GZIPOutputStream out = new GZIPOutputStream(packed)) {

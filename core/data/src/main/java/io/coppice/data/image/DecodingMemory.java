@@ -1,7 +1,6 @@
 package io.coppice.data.image;
 
 import io.coppice.data.DataFiles;
-import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
@@ -15,11 +14,11 @@ record DecodingMemory(int megabytes) implements AutoCloseable {
 
   /** An image that needs more is decoded alone. */
   private static final int SHARED =
-      Math.clamp(Runtime.getRuntime().maxMemory() / 6 >> 20, 1, Integer.MAX_VALUE);
+      Math.clamp(Runtime.getRuntime().maxMemory() / 6 / (1 << 20), 1, Integer.MAX_VALUE);
 
   private static final Semaphore FREE = new Semaphore(SHARED, true);
 
-  /** A {@link BufferedImage}, and the decoder's buffers or the converted and turned copies. */
+  /** The decoded image, and the decoder's buffers or the converted and turned copies. */
   private static final int COPIES = 3;
 
   /**
@@ -29,10 +28,10 @@ record DecodingMemory(int megabytes) implements AutoCloseable {
    * @throws io.coppice.common.user.DataFormatException if the heap is too small
    */
   static DecodingMemory reserve(String name, ImageReader reader, int step) throws IOException {
-    // A tile of a TIFF file is decoded whole, even if it is larger than the image.
-    double pixels =
-        (double) Math.max(reader.getWidth(0), reader.getTileWidth(0))
-            * Math.max(reader.getHeight(0), reader.getTileHeight(0));
+    double pixels = (double) reader.getWidth(0) * reader.getHeight(0);
+    if (reader.isImageTiled(0)) { // a tile is decoded whole, even if it is larger than the image
+      pixels = Math.max(pixels, (double) reader.getTileWidth(0) * reader.getTileHeight(0));
+    }
     int bits = IntStream.of(reader.getImageTypes(0).next().getSampleModel().getSampleSize()).sum();
     // A palette's index becomes three bytes.
     double bytes = pixels / step / step * COPIES * Math.max(3, bits / 8.0);

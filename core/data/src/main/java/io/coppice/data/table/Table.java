@@ -275,10 +275,10 @@ public final class Table {
    * Finds the time column. Ignored columns count, because users often exclude times as features.
    */
   private void findTime() {
+    List<Column> others = columns();
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     Optional<Column> machine =
         options.together().filter(_ -> options.window() > 1).flatMap(this::any);
-    List<Column> others = columns();
     List<TimeColumn> found =
         TimeColumn.among(
             allColumns().stream()

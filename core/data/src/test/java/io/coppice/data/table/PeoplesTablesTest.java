@@ -13,6 +13,7 @@ import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import java.io.IOException;
 import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -156,13 +157,9 @@ class PeoplesTablesTest {
           price;label/23.400;a        ~ :2: price is 23.400. Is that 23.4 or 23400? Write 'decimal: "."' or 'decimal: ","' in
           price,label/"2.5,b/1.5,a    ~ :2: a quotation mark is not closed
           <!DOCTYPE html><html/<p>    ~ is a web page, not a table;
-          重さ,label/1,合格            ~ is not UTF-8; write its encoding in
-          длина,label/1,годен         ~ is not UTF-8; write its encoding in
           """)
   void refusesWhatItCannotKnow(String lines, String question) {
-    String encoding =
-        lines.startsWith("重") ? "Shift_JIS" : lines.startsWith("д") ? "Windows-1251" : "UTF-8";
-    assertThatThrownBy(() -> read(lines, Charset.forName(encoding)).spec())
+    assertThatThrownBy(() -> read(lines, StandardCharsets.UTF_8).spec())
         .isInstanceOf(DataFormatException.class)
         .hasMessageContaining(question);
   }

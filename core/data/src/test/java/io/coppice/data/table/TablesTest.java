@@ -167,14 +167,13 @@ class TablesTest {
     assertOptionsRefused("label: a: b", " as YAML: check the indentation, and put values with");
     assertOptionsRefused("label: !a b", " as YAML: check the indentation, and put values with");
     assertOptionsRefused("label: \1", "data.yaml cannot be read as YAML: it is not text in UTF-8.");
-    assertOptionsRefused("[".repeat(99), " as YAML: it is too long, or too deeply nested.");
+    assertOptionsRefused("[".repeat(99), " as YAML: it is nested too deeply; the limit is 50 levels");
   }
 
   @Test
   void aRowThatIsTooLongIsNamedInOurOwnWords() {
-    assertThatThrownBy(() -> read("a,label\n1,2\n" + ",".repeat(20_000)))
-        .hasMessageEndingWith(
-            "a.csv:3 has too many cells, or one that is too long; is a quotation mark not closed?");
+    assertThatThrownBy(() -> read("a,label\n1,2\n" + ",".repeat(200_000)))
+        .hasMessageEndingWith("a.csv:3 has more than the limit of 100,000 columns.");
   }
 
   private void assertOptionsRefused(String options, String message) throws IOException {

@@ -75,7 +75,8 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
         try {
           keys.addAll(flat(row).keySet());
         } catch (DataFormatException e) {
-          throw new DataFormatException(e, "%s %s.", file, e.getMessage());
+          throw new DataFormatException(
+              e, "%s %s: %s.", file, e.getMessage(), TableLimits.TOO_LONG);
         }
         TableLimits.checkWidth(file, keys.size());
       }
@@ -109,8 +110,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
       String key = start + field.getKey();
       chars += key.length();
       if (chars > TableLimits.MAX_ROW_CHARS) {
-        throw new DataFormatException(
-            "has too many nested fields with long names: " + TableLimits.TOO_LONG);
+        throw new DataFormatException("has too many nested fields with long names");
       }
       JsonNode value = plain(field.getValue());
       if (value instanceof ObjectNode inner) {
