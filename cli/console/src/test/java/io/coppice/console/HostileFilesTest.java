@@ -11,6 +11,7 @@ import io.coppice.learning.onnx.proto.ValueInfoProto;
 import io.coppice.testing.Repository;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Collectors;
@@ -182,6 +183,17 @@ class HostileFilesTest {
         "--dry-run",
         "--set",
         "model.file=" + file);
+  }
+
+  @Test
+  void modelThatCannotFitIsNamed() throws IOException {
+    Path file = directory.resolve("large.onnx");
+    try (RandomAccessFile sparse = new RandomAccessFile(file.toFile(), "rw")) {
+      sparse.setLength(2_000_000_000);
+    }
+    CommandRun run = CommandRun.of("model", "check", file.toString());
+    assertThat(run.err()).contains("large.onnx needs more than the available memory");
+    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
   }
 
   private static ValueInfoProto vectors(String name, long length) {

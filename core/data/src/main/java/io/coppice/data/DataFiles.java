@@ -136,13 +136,18 @@ public final class DataFiles {
    * claim any size.
    */
   public static void checkSize(String where, double bytes) {
+    checkClaim(where, bytes);
+    checkRoom(where, bytes);
+  }
+
+  /** Refuses data that would take over half of the memory. */
+  public static void checkClaim(String where, double bytes) {
     double most = Math.min(Integer.MAX_VALUE - 8, Runtime.getRuntime().maxMemory() / 2.0);
     if (bytes > most) {
       throw new DataFormatException(
           "%s claims %,.0f MB; with this much memory, the maximum is %,.0f MB.",
           where, bytes / 1e6, most / 1e6);
     }
-    checkRoom(where, bytes);
   }
 
   /** Refuses a file unless the heap has so many free bytes. */

@@ -121,8 +121,8 @@ public record ImageFile(String name, Content content, Optional<Photo.Part> part)
     }
     return read(
         (reader, orientation) -> {
-          // A small file may claim a huge image.
-          DataFiles.checkSize(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
+          // Even with subsampling, a progressive JPEG is held whole, outside the heap.
+          DataFiles.checkClaim(name, 4.0 * reader.getHeight(0) * reader.getWidth(0));
           ImageReadParam kept = reader.getDefaultReadParam();
           int step =
               Math.min(reader.getHeight(0), reader.getWidth(0))

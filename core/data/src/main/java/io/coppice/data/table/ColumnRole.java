@@ -4,6 +4,7 @@ import io.coppice.data.RareValueSuppression;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 
 /**
@@ -130,6 +131,9 @@ public enum ColumnRole {
           + "([T ,].*)?|\\d{1,2}:\\d{2}(:\\d{2}.*)?( ?[aApP][mM])?"
           + "|(19|20)\\d\\d(0[1-9]|1[0-2])(0[1-9]|[12]\\d|3[01])";
 
+  /** Compiling the patterns for each column would take most of the time of a wide table. */
+  private static final Map<String, Pattern> COMPILED = new ConcurrentHashMap<>();
+
   /** Why such a column is left out. */
   public final String reason;
 
@@ -143,7 +147,7 @@ public enum ColumnRole {
 
   /** Whether a column with this title could be an identifier, so that all its text must be kept. */
   static boolean mayName(String column) {
-    return isLikelyName(column) || title(column).matches(UNIQUE);
+    return isLikelyName(column) || matches(title(column), UNIQUE);
   }
 
   /**
@@ -151,18 +155,18 @@ public enum ColumnRole {
    * enough.
    */
   static boolean isLikelyName(String column) {
-    return title(column).matches(String.join("|", PERSON, THING, ID, NUMBERED));
+    return matches(title(column), String.join("|", PERSON, THING, ID, NUMBERED));
   }
 
   /** Whether a column identifies people beyond doubt, even if its owner keeps it as a feature. */
   static boolean surelyNamesPeople(Column column) {
-    return title(column.title()).matches(String.join("|", PERSON, ID, NUMBERED))
+    return matches(title(column.title()), String.join("|", PERSON, ID, NUMBERED))
         && column.different() >= MANY;
   }
 
   /** Whether the title of a numeric label suggests class ids, and not a regression target. */
   static boolean namesClasses(Column label) {
-    return title(label.title()).matches(String.join("|", CLASS, KIND, PERSON, THING, ID));
+    return matches(title(label.title()), String.join("|", CLASS, KIND, PERSON, THING, ID));
   }
 
   /**
@@ -172,7 +176,7 @@ public enum ColumnRole {
   static boolean namesPlaces(Column column) {
     return column.role() == THINGS
         && column.different() < MANY
-        && title(column.title()).matches(PLACE);
+        && matches(title(column.title()), PLACE);
   }
 
   /**
@@ -180,7 +184,7 @@ public enum ColumnRole {
    * as regions, may be features.
    */
   public static boolean namesSites(Column column) {
-    return namesPlaces(column) && title(column.title()).matches(THING);
+    return namesPlaces(column) && matches(title(column.title()), THING);
   }
 
   /** Whether a column may say when its rows were recorded. */
@@ -190,28 +194,28 @@ public enum ColumnRole {
         column.role() == DATES
             || (column.role() == VALUES && !column.isNumber() && has(column, DATE));
     return column.hasWords()
-        && !title.matches(BIRTH)
-        && (hasDates || (title.matches(TIME) && column.isNumber()));
+        && !matches(title, BIRTH)
+        && (hasDates || (matches(title, TIME) && column.isNumber()));
   }
 
   /** Whether a time column with this title counts cycles or steps, and so stays a feature. */
   public static boolean isCounter(String column) {
-    return title(column).matches(COUNTER);
+    return matches(title(column), COUNTER);
   }
 
   /** Whether a numeric column holds absolute times, such as Unix time, and not durations. */
   static boolean isTimestamp(Column column) {
-    return column.range().getMin() >= SECONDS || title(column.title()).matches("time ?stamp.*");
+    return column.range().getMin() >= SECONDS || matches(title(column.title()), "time ?stamp.*");
   }
 
   /** Whether a title names the person or machine of a time series. Ids of events do not. */
   public static boolean namesSeries(String column) {
     String title = title(column);
-    return title.matches(PERSON + "|" + SERIES) || (title.matches(THING) && !title.matches(PLACE));
+    return matches(title, PERSON + "|" + SERIES) || (matches(title, THING) && !matches(title, PLACE));
   }
 
   public static boolean isPerson(String column) {
-    return title(column).matches(PERSON);
+    return matches(title(column), PERSON);
   }
 
   /**
@@ -220,8 +224,8 @@ public enum ColumnRole {
    */
   static boolean isKey(String column) {
     String title = title(column);
-    return title.matches(ID + "|.+ (nr|no|nbr|number|key)")
-        && !title.matches(String.join("|", PLACE, THING, SERIES, NOUN.formatted("batch|lot")))
+    return matches(title, ID + "|.+ (nr|no|nbr|number|key)")
+        && !matches(title, String.join("|", PLACE, THING, SERIES, NOUN.formatted("batch|lot")))
         && !Codes.areNamedBy(title);
   }
 
@@ -231,12 +235,12 @@ public enum ColumnRole {
   }
 
   public static boolean isId(String column) {
-    return title(column).matches(ID);
+    return matches(title(column), ID);
   }
 
   /** Whether a field with this title and value says when its record was made. */
   public static boolean isClock(String column, String cell) {
-    return mayTellTime(column, cell) && !title(column).matches(BIRTH);
+    return mayTellTime(column, cell) && !matches(title(column), BIRTH);
   }
 
   /**
@@ -244,7 +248,7 @@ public enum ColumnRole {
    * kept.
    */
   static boolean mayTellTime(String column, String cell) {
-    return title(column).matches(TIME) || isDate(cell) || cell.matches("1\\d{9}(\\d{3})?");
+    return matches(title(column), TIME) || isDate(cell) || cell.matches("1\\d{9}(\\d{3})?");
   }
 
   /**
@@ -254,8 +258,8 @@ public enum ColumnRole {
   public static boolean isSurvivalTime(Column column, List<Column> others) {
     String title = title(column.title());
     boolean fits =
-        title.matches(SURVIVAL)
-            || (title.matches(DURATION) && others.stream().anyMatch(ColumnRole::isEvent));
+        matches(title, SURVIVAL)
+            || (matches(title, DURATION) && others.stream().anyMatch(ColumnRole::isEvent));
     return fits
         && column.role() == VALUES
         && column.isNumber()
@@ -265,31 +269,38 @@ public enum ColumnRole {
 
   /** Whether a column seems to say if an event was seen before the observation ended. */
   public static boolean isEvent(Column column) {
-    return column.different() <= 3 && title(column.title()).matches(EVENT);
+    return column.different() <= 3 && matches(title(column.title()), EVENT);
   }
 
   /** Whether a column is an identifier or a demographic attribute, and so an unlikely label. */
   static boolean isBackground(Column column) {
     return column.role().isName()
-        || title(column.title())
-            .matches("sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
+        || matches(title(column.title()), "sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
   }
 
   static boolean isDate(String cell) {
-    return cell.matches(DATE);
+    return matches(cell, DATE);
   }
 
   /** "PatientID" and "patient_id" both become "patient id". */
   static String title(String column) {
-    String words = column.replaceAll("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+", " ");
+    String words = pattern("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+").matcher(column).replaceAll(" ");
     return words.strip().toLowerCase(Locale.ROOT);
+  }
+
+  private static boolean matches(String text, String form) {
+    return pattern(form).matcher(text).matches();
+  }
+
+  private static Pattern pattern(String form) {
+    return COMPILED.computeIfAbsent(form, Pattern::compile);
   }
 
   static ColumnRole of(Column column) {
     String title = title(column.title());
     boolean isNumber = column.isNumber();
     // Trials number their patients by site: 12.07 is the seventh of site 12.
-    boolean arePeople = title.matches(PERSON) && 2 * column.different() <= column.filled();
+    boolean arePeople = matches(title, PERSON) && 2 * column.different() <= column.filled();
     // A few identifiers with a fraction must not make the column count as measurements.
     boolean areWhole = column.areWhole() || (mayName(column.title()) && has(column, "\\d+"));
     if (column.filled() == 0
@@ -297,14 +308,14 @@ public enum ColumnRole {
         || (isNumber && !areWhole && !arePeople)) {
       return VALUES;
     }
-    if (title.matches(SPLIT) || has(column, PART)) {
+    if (matches(title, SPLIT) || has(column, PART)) {
       return PARTS;
     }
-    if (isNumber && title.matches(INDEX)) {
+    if (isNumber && matches(title, INDEX)) {
       return ROWS;
     }
-    if (title.matches(String.join("|", PERSON, THING, ID)) && !isFlag(column)) {
-      return title.matches(PERSON) ? PEOPLE : THINGS;
+    if (matches(title, String.join("|", PERSON, THING, ID)) && !isFlag(column)) {
+      return matches(title, PERSON) ? PEOPLE : THINGS;
     }
     if (has(column, DATE)) {
       return DATES;
@@ -321,9 +332,9 @@ public enum ColumnRole {
     if (least >= time && column.range().getMax() < 2 * time) {
       return DATES;
     }
-    boolean isUnique = title.matches(UNIQUE) && isUniqueButForOne(column);
+    boolean isUnique = matches(title, UNIQUE) && isUniqueButForOne(column);
     boolean isNumbered =
-        title.matches(NUMBERED) && (column.different() >= MANY || isSpread(column));
+        matches(title, NUMBERED) && (column.different() >= MANY || isSpread(column));
     boolean isName = least >= LONG || isUnique || isNumbered;
     return column.countsRows() ? ROWS : isName ? THINGS : VALUES;
   }
@@ -348,7 +359,7 @@ public enum ColumnRole {
     boolean isMeasure = !column.areWhole() || has(column, "-?([1-9]\\d{0,3}|[\\d.]+,\\d+)");
     boolean areCodes = column.count(NAME.asMatchPredicate()) >= CellMarks.NUMBERS * column.filled();
     boolean areMany = column.different() > FEW && (areCodes || (isSpread(column) && !isMeasure));
-    boolean describes = DateParts.isOne(column) || title.matches(KIND + "( name)?|" + DESCRIPTION);
+    boolean describes = DateParts.isOne(column) || matches(title, KIND + "( name)?|" + DESCRIPTION);
     return (areMany || has(column, COUNTED)) && !describes ? THINGS : VALUES;
   }
 
@@ -364,7 +375,7 @@ public enum ColumnRole {
   /** Whether nearly all of the first thousand distinct values match a regular expression. */
   private static boolean has(Column column, String form) {
     List<String> words = column.dictionary().stream().skip(1).limit(1000).toList();
-    long found = words.stream().filter(Pattern.compile(form).asMatchPredicate()).count();
+    long found = words.stream().filter(pattern(form).asMatchPredicate()).count();
     return found > 0 && found >= CellMarks.NUMBERS * words.size();
   }
 }

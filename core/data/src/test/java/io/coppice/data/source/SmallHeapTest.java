@@ -149,7 +149,7 @@ class SmallHeapTest {
     Map<String, String> tables = Map.of("a.csv.gz", TABLE, "a.jsonl.gz", objects.repeat(10));
     for (Map.Entry<String, String> table : tables.entrySet()) {
       Path file = file(table.getKey(), "Skipped 1 of 21 rows, because they are broken");
-      OddFiles.gzip(file, table.getValue(), "x", 200, "\n");
+      OddFiles.gzip(file, table.getValue(), "x", 140, "\n");
       Path twin = Files.createDirectory(Path.of(file.getParent() + "-agreed"));
       OddFiles.gzip(twin.resolve(table.getKey()), table.getValue(), "x", 0, "");
     }

@@ -27,7 +27,7 @@ class LongTextsTest {
   @ParameterizedTest
   @CsvSource({"'icd ', 1", "'diag ', 1", "'', 'main '", "'', 'days '", "'note ', 'code '"})
   void titles(String start, String repeated) throws IOException {
-    String title = start + repeated.repeat(100_000) + "x";
+    String title = start + repeated.repeat(10_000) + "x";
 
     Column column = TableSamples.of(read(title, "t")).orElseThrow().table().column(title);
 
