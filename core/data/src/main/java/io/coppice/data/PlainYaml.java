@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
@@ -24,12 +23,16 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
 /** Parses YAML within limits, and gives readable error messages. */
 public final class PlainYaml {
 
-  /** The schema of 60,000 genes fits. The parser's time grows with the square of a long text. */
+  /** The schema of 60,000 genes fits. */
   private static final int MAX_MEGABYTES = 4;
+
+  /** The parser's time and memory grow with the square of a word's length. */
+  private static final int MAX_WORD_BYTES = 100_000;
 
   private static final int MAX_EXPANDED_CHARS = 10_000_000;
   private static final int MAX_DEPTH = 50;
   private static final String EXPANDS = "It expands";
+  private static final String LONG_WORD = "It has a long word";
 
   /** The most memory that a value takes, with its copies in the readers. */
   private static final int BYTES_PER_VALUE = 500;
@@ -43,6 +46,9 @@ public final class PlainYaml {
               format(
                   "with its aliases and nested keys written out, it is past the limit of %,d characters",
                   MAX_EXPANDED_CHARS)),
+          entry(
+              "^" + LONG_WORD,
+              format("it has a word of more than the limit of %,d bytes", MAX_WORD_BYTES)),
           entry("^special characters|^java", "it is not text in UTF-8"),
           entry("\\(TAB\\)", "indent with spaces, not with tabs"),
           entry("quoted scalar", "close each quotation mark, and write a backslash twice"),
@@ -63,8 +69,15 @@ public final class PlainYaml {
    * @throws YAMLException if it is malformed, or past a limit
    */
   public static Node parse(byte[] content, String where) {
-    long values =
-        IntStream.range(0, content.length).filter(i -> ",:-?[".indexOf(content[i]) >= 0).count();
+    long values = 0;
+    int word = 0;
+    for (byte next : content) {
+      values += ",:-?[".indexOf(next) >= 0 ? 1 : 0;
+      word = " ,\n\r".indexOf(next) >= 0 ? 0 : word + 1;
+      if (word > MAX_WORD_BYTES) {
+        throw new YAMLException(LONG_WORD);
+      }
+    }
     DataFiles.checkRoom(where, (double) BYTES_PER_VALUE * values);
     LoaderOptions options = new LoaderOptions();
     options.setMaxAliasesForCollections(0);
