@@ -11,6 +11,7 @@ import io.coppice.learning.onnx.proto.ValueInfoProto;
 import io.coppice.testing.Repository;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Collectors;
@@ -94,6 +95,14 @@ class HostileFilesTest {
   }
 
   @Test
+  void settingsPastALimitAreRefused() throws IOException {
+    String yaml = "data:\n  classes: [&a " + "x".repeat(1000) + ", *a".repeat(20_000) + "]\n";
+    String file = Files.writeString(directory.resolve("run.yaml"), yaml).toString();
+    refuses("the limit of 10,000,000 characters.", "run", "start", "--dry-run", "--file", file);
+    refuses("larger than the limit of 4 MB.", "run", "start", "--dry-run", "--file", "/dev/zero");
+  }
+
+  @Test
   @Tag("slow")
   void tablesThatNeverEndAreRefused() throws IOException {
     String label = "kind (a, b), size (2 values). Choose with --label kind";
@@ -102,10 +111,10 @@ class HostileFilesTest {
     String brackets = signs.replace("$", "(").replace("1x", "1" + ")".repeat(60_000));
     refusesTable(label, "brackets.csv", brackets.getBytes(UTF_8));
     String rows =
-        IntStream.range(0, 20_000)
+        IntStream.range(0, 120_000)
             .mapToObj("{\"k%d\": 1}"::formatted)
             .collect(Collectors.joining(",", "[", "]"));
-    String keys = "has more than 16,384 keys.";
+    String keys = "has more than the limit of 100,000 columns.";
     refusesTable(keys, "keys.json", rows.getBytes(UTF_8));
     ByteArrayOutputStream packed = new ByteArrayOutputStream();
     try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
@@ -174,6 +183,17 @@ class HostileFilesTest {
         "--dry-run",
         "--set",
         "model.file=" + file);
+  }
+
+  @Test
+  void modelThatCannotFitIsNamed() throws IOException {
+    Path file = directory.resolve("large.onnx");
+    try (RandomAccessFile sparse = new RandomAccessFile(file.toFile(), "rw")) {
+      sparse.setLength(2_000_000_000);
+    }
+    CommandRun run = CommandRun.of("model", "check", file.toString());
+    assertThat(run.err()).contains("large.onnx needs more than the available memory");
+    assertThat(run.exitCode()).isEqualTo(Coppice.BAD_INPUT);
   }
 
   private static ValueInfoProto vectors(String name, long length) {

@@ -76,7 +76,7 @@ public final class Table {
   private final Map<String, Column> all = new LinkedHashMap<>();
 
   /** The number of each row in its file. */
-  private long[] lines = new long[1024];
+  private long[] lines = new long[16];
 
   private int rows;
 
@@ -309,6 +309,7 @@ public final class Table {
    * Finds the time column. Ignored columns count, because users often exclude times as features.
    */
   private void findTime() {
+    List<Column> others = columns();
     Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
     allColumns().stream().filter(column -> column != label.orElse(null)).forEach(this::findSerial);
     Optional<Column> machine =
@@ -323,7 +324,7 @@ public final class Table {
                     column ->
                         options.window() > 1
                             || DateParts.isOne(column)
-                            || !ColumnRole.isSurvivalTime(column, columns()))
+                            || !ColumnRole.isSurvivalTime(column, others))
                 .toList(),
             machines,
             notes);
@@ -400,12 +401,13 @@ public final class Table {
    */
   public void begin(Path file, String place, List<String> header) {
     List<String> names = new ArrayList<>();
+    Set<String> titles = new HashSet<>(header);
     targets.clear();
     for (String title : header) {
       String name =
           find(title)
               .map(Column::name)
-              .filter(found -> !header.contains(found))
+              .filter(found -> !titles.contains(found))
               .orElse(Notation.composed(title));
       // Pandas writes the index of its rows as a first column without a name.
       String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
@@ -759,20 +761,22 @@ public final class Table {
   private List<String> described() {
     List<String> labels = options.label().map(List::of).orElse(LabelColumn.DEFAULT_NAMES);
     boolean lacksLabel = LabelColumn.byTitle(this, Optional.empty()).isEmpty();
+    List<String> unknown =
+        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
     return options.schema().columns().keySet().stream()
         .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
         .filter(title -> !(lacksLabel && labels.contains(title)))
-        .filter(title -> !isDropped(title))
+        .filter(title -> all.containsKey(title) || !isDropped(title, unknown))
         .toList();
   }
 
   /**
    * Whether a column was removed since an earlier version of the table, and not just misspelt. That
    * is tolerated, because some runs may not need the column.
+   *
+   * @param unknown the titles that no earlier version had
    */
-  private boolean isDropped(String title) {
-    List<String> unknown =
-        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
+  private boolean isDropped(String title, List<String> unknown) {
     return options.guess(title).isPresent() && NearMiss.of(title, unknown).isEmpty();
   }
 

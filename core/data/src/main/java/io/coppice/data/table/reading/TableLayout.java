@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -60,6 +61,11 @@ record TableLayout(
 
   private static final int SAMPLE = 1000;
 
+  /** A wide table has a sample of fewer lines, because a thousand would fill the memory. */
+  private static final int SAMPLE_BYTES = 16_000_000;
+
+  private static final long CELL_BYTES = 48;
+
   private static final int MIN_LINES = 5;
 
   /** Share of the lines that must have the same number of cells. */
@@ -89,9 +95,14 @@ record TableLayout(
     }
 
     static Sample of(Lines source) throws IOException {
-      List<Line> lines;
+      List<Line> lines = new ArrayList<>();
       try (Stream<Line> all = source.read()) {
-        lines = all.limit(SAMPLE).toList();
+        long size = 0;
+        Iterator<Line> rest = all.iterator();
+        while (lines.size() < SAMPLE && size < SAMPLE_BYTES && rest.hasNext()) {
+          lines.add(rest.next());
+          size += lines.getLast().cells().stream().mapToLong(c -> CELL_BYTES + c.length()).sum();
+        }
       }
       Map<Integer, Integer> counts = new TreeMap<>(Comparator.reverseOrder());
       lines.forEach(line -> counts.merge(line.cells().size(), 1, Integer::sum));
@@ -122,7 +133,9 @@ record TableLayout(
     if (file.isGuessed()) {
       notes.warnItem(
           "guessed-encoding",
-          "These files are not UTF-8, so they are read as Windows-1252: %s. To change that, set 'encoding:' in data.yaml.",
+          "These files are not UTF-8, so they are read as "
+              + file.charset().name().replace("windows", "Windows")
+              + ": %s. To change that, set 'encoding:' in data.yaml.",
           file.path().toString());
     }
     return new Finder(sample(file, options), options, notes).find();
@@ -141,11 +154,12 @@ record TableLayout(
   /** Tells columns of the same name apart. */
   static List<String> unique(List<String> names, Notes notes) {
     Set<String> used = new HashSet<>();
+    Map<String, Integer> repeats = new HashMap<>();
     List<String> unique = new ArrayList<>();
     for (String name : names) {
       String free = name;
-      for (int i = 2; !free.isEmpty() && !used.add(free); i++) {
-        free = name + " (" + i + ")";
+      while (!free.isEmpty() && !used.add(free)) {
+        free = name + " (" + (1 + repeats.merge(name, 1, Integer::sum)) + ")";
       }
       if (!free.equals(name)) {
         notes.warnItem(

@@ -4,6 +4,7 @@ import static io.coppice.common.Preconditions.format;
 
 import de.siegmar.fastcsv.reader.CsvParseException;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.DataFiles;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.table.AgreedSchema;
@@ -19,6 +20,7 @@ import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -34,7 +36,7 @@ public final class TableReader {
   private static final String AVRO = "(?i).*\\.avro";
 
   /** Spark moves a column into the names of folders, such as {@code ward=east}. */
-  private static final Pattern FOLDER_KEY = Pattern.compile("([\\w.-]+)=[^/]*/");
+  private static final Pattern FOLDER_KEY = Pattern.compile("(?<![\\w.-])([\\w.-]++)=[^/]*");
 
   /**
    * Partition keys of Kafka's sink connectors. They were never columns, so they need no warning.
@@ -61,7 +63,8 @@ public final class TableReader {
       }
     }
     files.stream()
-        .flatMap(file -> FOLDER_KEY.matcher(options.relative(file).toString()).results())
+        .map(file -> Objects.toString(options.relative(file).getParent(), ""))
+        .flatMap(folders -> FOLDER_KEY.matcher(folders).results())
         .map(folder -> folder.group(1))
         .distinct()
         .filter(key -> !key.matches(USUAL_KEYS) && table.any(key).isEmpty())
@@ -96,6 +99,7 @@ public final class TableReader {
     List<Set<String>> byFile = new ArrayList<>();
     for (Path file : files) {
       try {
+        DataFiles.checkUnpacked(file);
         Runnable onTombstone = () -> ChangeLog.checkTombstone(file, options);
         if (file.toString().matches(AVRO)) {
           byFile.add(AvroRows.columns(file, onTombstone));
@@ -104,10 +108,15 @@ public final class TableReader {
         }
       } catch (IOException e) {
         throw DataFormatException.unreadable(file.toString(), e);
+      } catch (RuntimeException e) { // iterators wrap the parser's errors
+        throw !(e instanceof DataFormatException) && e.getCause() instanceof IOException cause
+            ? DataFormatException.unreadable(file.toString(), cause)
+            : e;
       }
     }
     byFile.removeIf(Set::isEmpty);
     List<String> all = byFile.stream().flatMap(Set::stream).distinct().toList();
+    files.forEach(file -> TableLimits.checkWidth(file, all.size()));
     all.stream()
         .filter(name -> !byFile.stream().allMatch(titles -> titles.contains(name)))
         .forEach(
@@ -159,9 +168,10 @@ public final class TableReader {
             : ExcelSheet.isOne(file)
                 ? Optional.of(ExcelSheet.first(file, table))
                 : Optional.empty();
+    List<FileFormat> stored =
+        options.agreed().map(schema -> schema.formatsFor(file)).orElse(List.of());
     List<FileFormat> agreed =
-        options.agreed().stream()
-            .flatMap(schema -> schema.formatsFor(file).stream())
+        stored.stream()
             .filter(format -> format.hasText() == cells.isEmpty() && format.agreesWith(options))
             .toList();
     for (FileFormat format : agreed) {
@@ -174,10 +184,17 @@ public final class TableReader {
     if (!agreed.isEmpty()) {
       throw AgreedSchema.misfit(file, "it has another header, separator or encoding");
     }
+    Optional<Charset> guessed =
+        stored.stream()
+            .filter(format -> format.hasText() && !format.encoding().startsWith("UTF"))
+            .map(format -> Charset.forName(format.encoding()))
+            .findFirst();
     return cells.isPresent()
         ? TableLayout.of(cells.get(), options, table.notes())
         : TableLayout.of(
-            TextFile.open(file, options.encoding().map(Charset::forName)), options, table.notes());
+            TextFile.open(file, options.encoding().map(Charset::forName), guessed),
+            options,
+            table.notes());
   }
 
   /** Turns a failure of the CSV parser into an error for the user, with the line number. */
@@ -189,9 +206,12 @@ public final class TableReader {
       case null, default ->
           new DataFormatException(
               e,
-              "%s:%s has too many cells, or one that is too long; is a quotation mark not closed?",
+              "%s:%s has %s",
               file,
-              line.isEmpty() ? "1" : line);
+              line.isEmpty() ? "1" : line,
+              e.getMessage().endsWith(" fields")
+                  ? TableLimits.TOO_WIDE + "."
+                  : TableLimits.TOO_LONG + "; is a quotation mark not closed?");
     };
   }
 
