@@ -8,7 +8,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** Metrics of the shard aggregator's task for one partition. Only {@link #reread} is thread-safe. */
+/**
+ * Metrics of the shard aggregator's task for one partition. Only {@link #reread} is thread-safe.
+ */
 public final class ShardMeters implements AutoCloseable {
 
   /** A run's metrics are removed after this time without new shards. */

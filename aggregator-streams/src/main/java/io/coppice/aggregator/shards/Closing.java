@@ -59,7 +59,9 @@ final class Closing {
     this.closed = closed;
     this.partition = written.getPartition();
     this.voided = written.getVoided();
-    written.getShards().forEach(one -> digests.put(new ShardId(one.getKind(), one.getShard()), one));
+    written
+        .getShards()
+        .forEach(one -> digests.put(new ShardId(one.getKind(), one.getShard()), one));
     PartitionShards own = PartitionShards.in(id.runId(), partition, partitions);
     own.of(closed.getDeltaShards())
         .forEach(k -> due.put(new ShardId(ShardKind.DELTA, k), new ArrayList<>()));

@@ -21,8 +21,8 @@ import org.apache.avro.message.BinaryMessageDecoder;
  * the changelog.
  *
  * <p>Keys are text. {@code reference/RUN/ROUND/KIND/SHARD/OFFSET}, with hexadecimal numbers, sorts
- * in that order. The other keys are {@code closed/RUN} and {@code digests/RUN}, and for a close that
- * takes several transactions, {@code closing/RUN/ROUND/} and {@code written/RUN/ROUND/}.
+ * in that order. The other keys are {@code closed/RUN} and {@code digests/RUN}, and for a close
+ * that takes several transactions, {@code closing/RUN/ROUND/} and {@code written/RUN/ROUND/}.
  */
 record ReferenceStore(TaskStore store) {
 

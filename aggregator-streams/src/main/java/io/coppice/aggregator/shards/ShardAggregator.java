@@ -595,7 +595,8 @@ public final class ShardAggregator extends TaskProcessor {
     // After a failed record, this runs in a transaction, so it reads only what that has damaged.
     openRounds
         .entrySet()
-        .removeIf(e -> e.getValue().summands() != stored.getOrDefault(e.getKey(), List.of()).size());
+        .removeIf(
+            e -> e.getValue().summands() != stored.getOrDefault(e.getKey(), List.of()).size());
     stored.keySet().removeAll(openRounds.keySet());
     NavigableMap<Long, Summand> known = new TreeMap<>();
     stored.values().forEach(round -> round.forEach(s -> known.put(s.offset(), s)));

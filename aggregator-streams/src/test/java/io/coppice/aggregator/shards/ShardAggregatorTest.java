@@ -94,7 +94,12 @@ class ShardAggregatorTest {
     aggregator =
         new ShardAggregator(
             new TaskSetup(
-                "", serdes, new Sizing(PARTITIONS, 1, Optional.empty()), () -> updates, pacing, telemetry),
+                "",
+                serdes,
+                new Sizing(PARTITIONS, 1, Optional.empty()),
+                () -> updates,
+                pacing,
+                telemetry),
             room);
     aggregator.init(task.context);
   }

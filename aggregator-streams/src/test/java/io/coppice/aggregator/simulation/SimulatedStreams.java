@@ -77,7 +77,12 @@ final class SimulatedStreams extends Topology {
     AggregatorTopology.build(
         streams,
         new TaskSetup(
-            AggregatorDriver.PREFIX, SimulatedLog.SERDES, log.sizing, () -> log.records, streams.pacing, telemetry),
+            AggregatorDriver.PREFIX,
+            SimulatedLog.SERDES,
+            log.sizing,
+            () -> log.records,
+            streams.pacing,
+            telemetry),
         /* isOnDisk= */ true);
     return streams.tasks;
   }

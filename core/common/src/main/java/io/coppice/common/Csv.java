@@ -7,8 +7,7 @@ import java.util.stream.Collectors;
 /** Writes CSV. Other people choose the texts, so a spreadsheet must not run one as a formula. */
 public final class Csv {
 
-  private static final Pattern NUMBER =
-      Pattern.compile("[-+]?+\\d*+[.,]?+\\d*+([eE][-+]?+\\d++)?");
+  private static final Pattern NUMBER = Pattern.compile("[-+]?+\\d*+[.,]?+\\d*+([eE][-+]?+\\d++)?");
 
   private static final Pattern NEEDS_QUOTES = Pattern.compile("[\",\r\n]");
 

@@ -20,7 +20,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The schemas in {@code earlier-reading} and the hashes below come from the first reading's code. */
+/**
+ * The schemas in {@code earlier-reading} and the hashes below come from the first reading's code.
+ */
 class EarlierReadingTest {
 
   private static final Path TABLES = Repository.file("core/data/src/test/resources/data/readings");

@@ -119,14 +119,14 @@ public final class TopicWriter extends Writer {
     }
     boolean fits = room.tryAcquire(places);
     if (!fits && dropped++ == 0) {
-      warn("is " + Figures.count(LIMIT) + " events behind, so further ones are dropped and counted");
+      warn(
+          "is " + Figures.count(LIMIT) + " events behind, so further ones are dropped and counted");
     }
     return fits;
   }
 
   private void warn(String what) {
-    err.println(
-        Diagnostic.warning("dropped-events", "The topic %s %s.", topic.name(), what));
+    err.println(Diagnostic.warning("dropped-events", "The topic %s %s.", topic.name(), what));
   }
 
   private void send(byte[] value, int places) {

@@ -150,7 +150,10 @@ class SlowBrokerTest {
   private void limit(String quota, double bytesPerSecond) throws Exception {
     var everybody = new ClientQuotaEntity(Map.of("user", "ANONYMOUS"));
     var rate = new ClientQuotaAlteration.Op(quota, bytesPerSecond);
-    admin.alterClientQuotas(List.of(new ClientQuotaAlteration(everybody, List.of(rate)))).all().get();
+    admin
+        .alterClientQuotas(List.of(new ClientQuotaAlteration(everybody, List.of(rate))))
+        .all()
+        .get();
   }
 
   private void awaitSums() {

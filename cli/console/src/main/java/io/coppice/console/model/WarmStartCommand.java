@@ -28,7 +28,6 @@ import io.coppice.run.policy.PruneFl;
 import io.coppice.run.settings.Settings;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

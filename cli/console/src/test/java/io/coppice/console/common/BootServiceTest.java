@@ -24,7 +24,8 @@ class BootServiceTest {
   @Test
   void systemdAcceptsTheUnit(@TempDir Path directory) throws Exception {
     String unit = new BootService("north", ODD, false).text(COMMAND, Map.of());
-    assertThat(unit).contains("\"--dir=/srv/R&D <1>]]>/100%% \\\"$$HOME\\\"\\\\x\\x0d\\x0aUser=root\"");
+    assertThat(unit)
+        .contains("\"--dir=/srv/R&D <1>]]>/100%% \\\"$$HOME\\\"\\\\x\\x0d\\x0aUser=root\"");
     Tools.need(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd-analyze");
     Path file = Files.writeString(directory.resolve("coppice.service"), unit);
     Process check =

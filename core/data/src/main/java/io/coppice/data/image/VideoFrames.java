@@ -21,8 +21,8 @@ record VideoFrames(List<Images.Sample> samples, byte[] pixels) implements Sample
 
   /**
    * File names of video frames, whose first capturing group identifies the clip: {@code
-   * yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}. Each starts only at the
-   * start of a name, so that a search takes linear time.
+   * yard_frame7.png}, {@code yard/frame7.png}, {@code clip3/7.png}. Each starts only at the start
+   * of a name, so that a search takes linear time.
    */
   private static final List<Pattern> NAMES =
       List.of(

@@ -211,7 +211,8 @@ public enum ColumnRole {
   /** Whether a title names the person or machine of a time series. Ids of events do not. */
   public static boolean namesSeries(String column) {
     String title = title(column);
-    return matches(title, PERSON + "|" + SERIES) || (matches(title, THING) && !matches(title, PLACE));
+    return matches(title, PERSON + "|" + SERIES)
+        || (matches(title, THING) && !matches(title, PLACE));
   }
 
   public static boolean isPerson(String column) {
@@ -275,7 +276,9 @@ public enum ColumnRole {
   /** Whether a column is an identifier or a demographic attribute, and so an unlikely label. */
   static boolean isBackground(Column column) {
     return column.role().isName()
-        || matches(title(column.title()), "sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
+        || matches(
+            title(column.title()),
+            "sexe?|gender|geschlecht|(is )?(fe)?male|race|ethnicity|region|country");
   }
 
   static boolean isDate(String cell) {

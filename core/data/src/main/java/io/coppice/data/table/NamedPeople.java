@@ -359,7 +359,8 @@ public final class NamedPeople extends SampleGroups {
                         && column.isNumber()
                         && column.different() > RareValueSuppression.MIN_COUNTED)
             .toList();
-    long slow = measured.stream().filter(column -> isCorrelated(column.numbers(rows), SLOW)).count();
+    long slow =
+        measured.stream().filter(column -> isCorrelated(column.numbers(rows), SLOW)).count();
     return slow > 1 && 2 * slow > measured.size(); // a single one may be the sort key
   }
 

@@ -40,8 +40,8 @@ public record TimeColumn(
   private static final double UNIX = 1e9;
 
   /**
-   * Finds the columns of times or durations, best first. It prefers dates to counters, and then the most nearly
-   * sorted column.
+   * Finds the columns of times or durations, best first. It prefers dates to counters, and then the
+   * most nearly sorted column.
    *
    * @param machines gives an id of each row's machine, because each may have a clock of its own
    */

@@ -306,7 +306,8 @@ public final class TimeSeries {
           time.column().name(),
           PIVOT);
     }
-    if (time.unevenShare(series, TimeColumn.JITTER) > MAX_UNEVEN && !table.mapping().isForNewRows()) {
+    if (time.unevenShare(series, TimeColumn.JITTER) > MAX_UNEVEN
+        && !table.mapping().isForNewRows()) {
       notes.add(irregular(time));
     }
   }

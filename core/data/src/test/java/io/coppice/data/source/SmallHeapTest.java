@@ -137,8 +137,7 @@ class SmallHeapTest {
     Schema schema = SchemaBuilder.record("Row").fields().requiredString("note").endRecord();
     try (DataFileWriter<Object> out = new DataFileWriter<>(new GenericDatumWriter<>())) {
       out.setCodec(CodecFactory.deflateCodec(1)).create(schema, file.toFile());
-      out.append(
-          new GenericRecordBuilder(schema).set("note", "x".repeat(megabytes << 20)).build());
+      out.append(new GenericRecordBuilder(schema).set("note", "x".repeat(megabytes << 20)).build());
     }
   }
 
@@ -162,7 +161,8 @@ class SmallHeapTest {
         file("a.csv", "20 samples"),
         joined(20_000, ",", i -> "gene_" + i)
             + ",label\n"
-            + joined(20, "\n", row -> joined(20_000, ",", i -> row * i % 97 + ".5") + "," + row % 2));
+            + joined(
+                20, "\n", row -> joined(20_000, ",", i -> row * i % 97 + ".5") + "," + row % 2));
     check();
   }
 

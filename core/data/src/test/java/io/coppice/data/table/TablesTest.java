@@ -167,7 +167,8 @@ class TablesTest {
     assertOptionsRefused("label: a: b", " as YAML: check the indentation, and put values with");
     assertOptionsRefused("label: !a b", " as YAML: check the indentation, and put values with");
     assertOptionsRefused("label: \1", "data.yaml cannot be read as YAML: it is not text in UTF-8.");
-    assertOptionsRefused("[".repeat(99), " as YAML: it is nested too deeply; the limit is 50 levels");
+    assertOptionsRefused(
+        "[".repeat(99), " as YAML: it is nested too deeply; the limit is 50 levels");
     assertOptionsRefused("a".repeat(100_001), "a word of more than the limit of 100,000 bytes.");
   }
 

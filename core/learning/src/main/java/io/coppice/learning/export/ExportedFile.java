@@ -11,7 +11,6 @@ import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.OperatorSetIdProto;
 import io.coppice.learning.onnx.proto.StringStringEntryProto;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Comparator;

@@ -77,7 +77,8 @@ record OnnxSource(ModelProto model, Map<TensorProto, SparseTensor> unpacked) {
       DataFiles.checkRoom(file.toString(), 2.0 * Files.size(file)); // the parser copies tensors
       ModelProto model;
       try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
-        CodedInputStream coded = CodedInputStream.newInstance(new GuardedInput(in, file.toString()));
+        CodedInputStream coded =
+            CodedInputStream.newInstance(new GuardedInput(in, file.toString()));
         coded.setSizeLimit(Integer.MAX_VALUE);
         model = ModelProto.parseFrom(coded);
       }

@@ -80,7 +80,10 @@ record Proxy(String host, int port, Optional<String> credentials) {
         .map(Proxy::bare)
         .anyMatch(
             name ->
-                name.equals("*") || own.equals(name) || own.endsWith("." + name) || isIn(own, name));
+                name.equals("*")
+                    || own.equals(name)
+                    || own.endsWith("." + name)
+                    || isIn(own, name));
   }
 
   /** A name without what does not count: case, outer dots, and the brackets of IPv6. */

@@ -36,7 +36,8 @@ final class ScoreWait {
       return false;
     }
     Instant now = clock.instant();
-    Instant last = Collections.max(List.of(view.finished().get().getFinishedAt(), view.scoringAt()));
+    Instant last =
+        Collections.max(List.of(view.finished().get().getFinishedAt(), view.scoringAt()));
     if (!last.equals(newest)) {
       newest = last;
       seenAt = now;

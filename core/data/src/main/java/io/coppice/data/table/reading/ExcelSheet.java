@@ -61,7 +61,8 @@ record ExcelSheet(Path file, String name, ExcelCells texts) implements Lines {
   }
 
   static DataFormatException tooWide(String place) {
-    return new DataFormatException("%s has more columns than Excel allows, %,d.", place, MAX_COLUMNS);
+    return new DataFormatException(
+        "%s has more columns than Excel allows, %,d.", place, MAX_COLUMNS);
   }
 
   private static ReadableWorkbook open(Path file) throws IOException {
@@ -93,7 +94,6 @@ record ExcelSheet(Path file, String name, ExcelCells texts) implements Lines {
     }
     Stream<Optional<Cell>> cells =
         IntStream.range(0, row.getCellCount()).mapToObj(row::getOptionalCell);
-    return new Line(
-        row.getRowNum(), cells.map(cell -> cell.map(texts::text).orElse("")).toList());
+    return new Line(row.getRowNum(), cells.map(cell -> cell.map(texts::text).orElse("")).toList());
   }
 }

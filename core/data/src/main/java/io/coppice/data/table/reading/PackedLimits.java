@@ -27,7 +27,7 @@ import java.util.zip.ZipFile;
 final class PackedLimits {
 
   private static final int MAX_CELL_BYTES = 1_000_000;
-  static final int MAX_PARQUET_COLUMNS = 100_000;
+  static final int MAX_PARQUET_COLUMNS = TableLimits.MAX_COLUMNS;
 
   /** Real spreadsheets unpack to about ten times their size. */
   private static final int MAX_TIMES = 100;

@@ -205,9 +205,7 @@ public final class SchemaInference {
           : Kind.CATEGORY;
     }
     if (column.role() == ColumnRole.VALUES) {
-      if (!column.isNumber()
-          && column.different() > FEW
-          && ignored.contains(column.name())) {
+      if (!column.isNumber() && column.different() > FEW && ignored.contains(column.name())) {
         return Kind.UNUSED; // free text
       }
       return column.isNumber() ? Kind.NUMBER : Kind.CATEGORY;
