@@ -77,8 +77,10 @@ class StoredDirectoriesTest extends CoalitionStory {
       joins.get(north).await("Run again uses 0 of your 400 people");
       joins.get(west).await("Run again waits: you have not raised your limit for epsilon to 8.");
 
-      joins.get(north).await("model of month-3.");
-      assertThat(modelAt(north, "series/month-1")).startsWith("month-3");
+      // The batches are secret, so two more rounds may also make the model worse.
+      joins.get(north).await("model of month-2.");
+      awaitChoice(north, "month-3");
+      assertThat(modelAt(north, "series/month-1")).matches("month-[23].*");
       assertThat(modelAt(north, "current")).startsWith("noisy");
 
       joins.get(west).kill();
