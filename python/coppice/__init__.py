@@ -6,6 +6,7 @@ import hashlib
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
@@ -131,7 +132,7 @@ def join(
 def _identity(model: "torch.nn.Module | None", trainer: Trainer) -> str:
     """Tells scripts apart by their file's name and their network, so that an answer about one covers no other."""
     weights = getattr(trainer, "example", ()) if model is None else model.parameters()
-    name = os.path.basename(next(iter(sys.argv), ""))
+    name = Path(next(iter(sys.argv), "")).name
     return hashlib.sha256(repr((name, [list(tensor.shape) for tensor in weights])).encode()).hexdigest()
 
 

@@ -112,5 +112,6 @@ def test_what_does_not_fit_is_refused_before_joining(invitation: Path) -> None:
 @pytest.fixture
 def invitation(tmp_path: Path) -> Path:
     path = tmp_path / "a.invitation"
-    path.write_text(f"address=https://localhost:1\npartner=a\nsecret=MC4CAQAwBQYDK2VwBCIEI{'A' * 43}\n")
+    path.write_text(
+        f"address=https://localhost:1\npartner=a\nexpires=2999-01-01\nsecret=MC4CAQAwBQYDK2VwBCIEI{'A' * 43}\n")
     return path

@@ -63,7 +63,8 @@ class Coalition:
         seconds = self.await_round(run, rounds - 1) - start
         run.finish()
         for partner in self.links:
-            self.members[partner].wait_for(rf"is now the \w+ model of {name}|{name}\b.*(no better model|is stored|model use)")
+            self.members[partner].wait_for(
+                rf"is now the \w+ model of {name}|{name}\b.*(no better model|is stored|model use)")
         up, down = (self.traffic() - before).max(0) / WEIGHTS / rounds
         self.trial.start(OURS, "audit", "verify", name).wait_for("is verified")
         print(*(found[0] for _, found in run.printed("A partner with.*|Partners were missing.*")), sep="\n")
