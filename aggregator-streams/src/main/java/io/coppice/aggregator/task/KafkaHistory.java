@@ -15,6 +15,7 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsResult;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -166,7 +167,7 @@ public final class KafkaHistory implements History {
   public void close() {
     if (consumer != null) {
       boolean isCancelled = Thread.interrupted(); // otherwise the consumer would log errors
-      consumer.close();
+      consumer.close(CloseOptions.timeout(Duration.ZERO)); // as it would if cancelled while waiting
       consumer = null;
       if (isCancelled) {
         Thread.currentThread().interrupt();
