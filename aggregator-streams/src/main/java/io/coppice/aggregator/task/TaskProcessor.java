@@ -61,7 +61,7 @@ import org.slf4j.LoggerFactory;
  *   never deliver it. The store counts as outdated then, too.
  *
  * A start may read for minutes, which no transaction survives. So it runs on another thread while
- * the task gets no records, and a rebuild stays in memory until the next input record publishes it.
+ * the task gets no records, and a rebuild stays in memory until input records publish it in pieces.
  * It must be a record and not a timer: Kafka fences an instance that has lost its task only in
  * transactions that commit offsets. The task sends itself an empty wake-up record, in case no other
  * one comes. Wake-up records also drive the backlog, one piece per transaction.
@@ -76,6 +76,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
    */
   private static final String ORIGIN = "#origin";
 
+  /** It is absent until a rebuilt store is complete. */
   private static final String POSITION = "#position";
 
   /** After so many warnings about rejected records, only every thousandth gets one. */
@@ -293,6 +294,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
         Optional.ofNullable(store.get(ORIGIN)).map(b -> new String(b, UTF_8)).orElse("");
     expect(!origin.isEmpty(), "its store is empty or incomplete");
     expect(origin.startsWith(StateCodec.FORMAT), "another version of Coppice wrote its store");
+    expect(store.get(POSITION) != null, "its last rebuild was interrupted");
     position = StateCodec.decode(TaskPosition.getDecoder(), store.get(POSITION));
     expect(position.getOrigin().equals(origin), "its store is a mix of two changelogs");
     expect(written <= position.getSequence(), "the log is newer than its store");
@@ -542,7 +544,7 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
   private void flush() {
     store.keepChanges();
     if (store.isDraft()) {
-      store.publishDraft();
+      store.publishDraft(ORIGIN, POSITION, setup.pacing()::claim);
       context.commit();
     }
     for (Output output : outputs) {
@@ -554,8 +556,10 @@ public abstract class TaskProcessor implements Processor<byte[], byte[], byte[],
       context.forward(output.record, output.sink);
     }
     outputs.clear();
-    store.put(POSITION, StateCodec.encode(TaskPosition.getEncoder(), position));
-    store.keepChanges();
+    if (!store.isDraft()) {
+      store.put(POSITION, StateCodec.encode(TaskPosition.getEncoder(), position));
+      store.keepChanges();
+    }
   }
 
   @Override

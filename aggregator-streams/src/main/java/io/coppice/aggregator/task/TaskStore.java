@@ -1,11 +1,13 @@
 package io.coppice.aggregator.task;
 
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongPredicate;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.KeyValueStore;
@@ -23,6 +25,9 @@ public final class TaskStore {
 
   /** Null unless the store is being rebuilt. */
   private SortedMap<String, byte[]> draft;
+
+  /** The keys that the store still lacks, or must lose; null until publishing a draft begins. */
+  private SortedSet<String> unpublished;
 
   /** Wraps the store of Kafka Streams. Nothing else may write to it. Not thread-safe. */
   public TaskStore(KeyValueStore<String, byte[]> store) {
@@ -70,7 +75,8 @@ public final class TaskStore {
   void keepChanges() {
     if (isDraft()) {
       changes.keySet().forEach(key -> apply(key, draft));
-    } else {
+    }
+    if (!isDraft() || unpublished != null) {
       changes.forEach(store::put);
     }
     changes.clear();
@@ -83,20 +89,42 @@ public final class TaskStore {
   void beginDraft() {
     changes.clear();
     draft = new TreeMap<>();
+    unpublished = null;
   }
 
   boolean isDraft() {
     return draft != null;
   }
 
-  /** Replaces the store's content by the draft, in the order of its keys. */
-  void publishDraft() {
-    List<String> old = new ArrayList<>();
-    try (KeyValueIterator<String, byte[]> entries = store.all()) {
-      entries.forEachRemaining(entry -> old.add(entry.key));
+  /**
+   * Copies a further piece of the draft to the store. With the last one, the draft ends. Until
+   * then, the store is useless after a restart, which its reader must notice by these two keys.
+   *
+   * @param first the key that is written before all others
+   * @param last the key that is deleted, and that the caller writes once the draft has ended
+   * @param hasRoom reserves so many bytes in the open transaction
+   */
+  void publishDraft(String first, String last, LongPredicate hasRoom) {
+    if (unpublished == null) {
+      unpublished = new TreeSet<>(draft.keySet());
+      try (KeyValueIterator<String, byte[]> entries = store.all()) {
+        entries.forEachRemaining(entry -> unpublished.add(entry.key));
+      }
+      unpublished.removeAll(Set.of(first, last));
+      store.put(first, draft.get(first));
+      store.put(last, null); // delete() would first read the old value
     }
-    old.forEach(key -> store.put(key, null)); // delete() would first read the old value
-    draft.forEach(store::put);
-    draft = null;
+    while (!unpublished.isEmpty() && hasRoom.test(bytes(unpublished.first()))) {
+      String key = unpublished.removeFirst();
+      store.put(key, draft.get(key));
+    }
+    if (unpublished.isEmpty()) {
+      draft = null;
+      unpublished = null;
+    }
+  }
+
+  private long bytes(String key) {
+    return key.length() + (draft.containsKey(key) ? draft.get(key).length : 0);
   }
 }

@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.common.errors.SaslAuthenticationException;
 import org.apache.kafka.streams.errors.ProcessorStateException;
 import org.apache.kafka.streams.processor.TaskId;
@@ -27,18 +28,21 @@ import org.apache.kafka.streams.processor.api.Record;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the simulation cannot cause: errors in Coppice, and failures of the machine. */
 class TaskProcessorTest {
 
   private final MemoryLog log = new MemoryLog();
+  private final TestPacing pacing = new TestPacing();
   private final TaskSetup setup =
       new TaskSetup(
           "",
           new LogSerdes(new InMemoryRegistry()),
           Sizing.DEFAULT,
           () -> log,
-          new TestPacing(),
+          pacing,
           new Telemetry(new SimpleMeterRegistry()));
   private MockTask task;
   private Counter counter;
@@ -146,6 +150,30 @@ class TaskProcessorTest {
     process(1, 300);
 
     assertThat(counts()).containsExactly(1, 2, 3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRebuiltStoreIsPublishedInPiecesAndCountsOnlyAfterTheLast(boolean crashes) {
+    List.of("old-1", "old-2", "old-3").forEach(key -> task.store.put(key, new byte[1]));
+    processWithRoomFor(2);
+    assertThat(task.content()).containsOnlyKeys("#origin", "old-2", "old-3", "count");
+
+    if (crashes) {
+      counter.init(task.context);
+    }
+    processWithRoomFor(3);
+    assertThat(task.content()).containsOnlyKeys("#origin", "#position", "count");
+    counter.init(task.context);
+
+    assertThat(counter.count).isEqualTo(2);
+    assertThat(counter.rebuilds).isEqualTo(crashes ? 2 : 1);
+  }
+
+  private void processWithRoomFor(int entries) {
+    AtomicInteger room = new AtomicInteger(entries);
+    pacing.hasRoom = () -> room.getAndDecrement() > 0;
+    process(log.append(Topic.AGENTS, 0, 0, null, null, List.of()).offset(), 0);
   }
 
   @Test

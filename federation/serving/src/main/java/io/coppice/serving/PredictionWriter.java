@@ -13,6 +13,7 @@ import java.io.Writer;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,10 +62,14 @@ final class PredictionWriter {
     titles.add("predicted");
     model.classes().forEach(name -> titles.add("p_" + name));
     titles.add("warning");
-    for (int i = 0; i < keys.size(); i++) {
-      titles.add(i, freeTitle(keys.get(i), titles::contains));
+    Set<String> taken = new HashSet<>(titles);
+    List<String> all = new ArrayList<>();
+    for (String key : keys) {
+      all.add(freeTitle(key, taken::contains));
+      taken.add(all.getLast());
     }
-    return titles;
+    all.addAll(titles);
+    return all;
   }
 
   /** Renames an input column whose title collides with an output column. */
