@@ -106,7 +106,7 @@ def test_with_noise_a_far_worse_score_only_warns(capfd: pytest.CaptureFixture[st
     first = next(model.parameters()).clone()
     coppice.simulate(
         model=model, data=samples(180), loss=cross_entropy, rounds=2, settings={"privacy.epsilon": 8},
-        test=lambda tested: {"accuracy": 0.95 if next(tested.parameters()).equal(first) else 0.2})
+        test=lambda tested: {"auc": 0.95 if next(tested.parameters()).equal(first) else 0.2})
     said = "".join(capfd.readouterr())
     assert "the noise may be too strong" in said and "No seed fixes the noise" in said
 
