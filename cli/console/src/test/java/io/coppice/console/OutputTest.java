@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.coppice.common.Unfinished;
 import io.coppice.common.WholeFile;
+import io.coppice.protocol.relay.Invitation;
+import io.coppice.schemas.Signatures;
 import io.coppice.serving.Stays;
 import io.coppice.testing.Await;
 import io.coppice.testing.JavaProcess;
@@ -15,8 +17,11 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.PrivateKey;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -32,6 +37,7 @@ class OutputTest {
 
   private static final String ROWS = "note,crp,oxygen\n" + "a,12,mask\nb,8,None\n".repeat(10);
   private static final String PREDICT = "predict --model TMP/m.onnx ";
+  private static final String JOIN = "join TMP/a.invitation --dir TMP/a ";
 
   @TempDir private Path directory;
   private Path rows;
@@ -125,12 +131,22 @@ class OutputTest {
     "demo --partition file:TMP/rows.csv --report TMP/rows.csv, rows.csv",
     "compare --data TMP/none.csv --out TMP, none.csv",
     "model warm-start --data TMP/rows.csv --model TMP/m.onnx --out TMP/m.onnx, m.onnx",
+    "data pull kafka://localhost:1/t --kafka-config TMP/rows.csv --out TMP/link.jsonl, rows.csv",
+    JOIN + "--data TMP/rows.csv --write-partners TMP/link.csv, rows.csv",
+    JOIN + "--write-partners TMP/a.invitation, a.invitation",
+    JOIN + "--share TMP/a/models/m, a/models/m/model.onnx",
   })
   void noOptionOverwritesAnInput(String call, String input) throws IOException {
     Files.createSymbolicLink(directory.resolve("link.csv"), rows);
     Files.writeString(directory.resolve("data.yaml"), "gaps: [-99]");
     Files.copy(rows, directory.resolve("none.csv"));
     Files.copy(rows, directory.resolve("a.csv.part"));
+    Files.createSymbolicLink(directory.resolve("link.jsonl"), rows);
+    Path stored = Files.createDirectories(directory.resolve("a/models/m"));
+    Files.copy(directory.resolve("m.onnx"), stored.resolve("model.onnx"));
+    PrivateKey key = Signatures.newKeyPair().getPrivate();
+    new Invitation("https://localhost:1", "a", key, LocalDate.MAX, Optional.empty())
+        .write(directory.resolve("a.invitation"));
     byte[] before = Files.readAllBytes(directory.resolve(input));
 
     CommandRun run = CommandRun.of(words(call));
