@@ -1,6 +1,7 @@
 package io.coppice.agent;
 
 import io.coppice.common.Figures;
+import io.coppice.common.model.Weights;
 import io.coppice.consent.ConsentDecision;
 import io.coppice.consent.RunFacts;
 import io.coppice.protocol.Fault;
@@ -22,6 +23,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.model.FoldedRound;
+import io.coppice.run.model.InitialModel;
 import io.coppice.run.model.MeanCheck;
 import io.coppice.run.model.RunFollower;
 import io.coppice.run.model.SharedFollower;
@@ -528,6 +530,11 @@ public final class EdgeAgent extends RestartingWorker.Work {
         Thread.currentThread().interrupt();
       }
       return !stopped && isAskedIn(round);
+    }
+
+    @Override
+    public Weights initialWeights() {
+      return InitialModel.of(log, run);
     }
 
     @Override

@@ -54,6 +54,11 @@ class LocalWorkTest {
     }
 
     @Override
+    public Weights initialWeights() {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
     public void tooSlow(String what) {
       complaints.add(what);
     }

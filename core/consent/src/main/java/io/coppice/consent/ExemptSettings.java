@@ -38,9 +38,9 @@ final class ExemptSettings {
       training: serverLearningRate serverMomentum classWeights serverOptimiser=momentum|adam
       training: longSums=skip|skip-later
       participation: expectedAgents quorum deadlineMillis participants
-      pruning: policy=magnitude|none|probe|surgeon|units importance=last-round
+      pruning: policy=magnitude|none|probe|shrink|surgeon|units importance=last-round
       pruning: reconfigureEvery maxDecrease halfLife maxDensity targetDensity startDensity targetCost
-      pruning: maxParameterBytes
+      pruning: maxParameterBytes keepsLayers
       pruning.decisions: first every last upload=nothing
       evaluation: every patience mode=central
       cost: name fixedSeconds communicationSecondsPerWeight computationSecondsPerWeight fleetQuantile

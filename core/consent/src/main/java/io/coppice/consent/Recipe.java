@@ -38,6 +38,8 @@ public final class Recipe {
     MOMENTUM,
     /** A numeric column has unusually many bins, each with its own weights. */
     FINE_BINS,
+    /** A pretrained network is cut and refitted from sums over more of its layers. */
+    MORE_LAYERS,
     /** No attack was tried, because the setting, policy or algorithm is newer than the consent. */
     UNASSESSED
   }
@@ -109,6 +111,8 @@ public final class Recipe {
   public static String usual(TrainingPlan run, String key) {
     if (key.equals(RecipeLimits.RAMPS)) {
       return "fewer";
+    } else if (key.equals(RecipeLimits.SUMS)) {
+      return "those of the default photo model";
     }
     Map<Setting<?>, RecipeLimits.Usual> limits =
         run.hasDifferentialPrivacy() ? Map.of() : new RecipeLimits(run).all();
@@ -126,6 +130,9 @@ public final class Recipe {
    * @param key one of {@link #deviations}
    */
   public static String meaning(String key) {
+    if (key.equals(RecipeLimits.SUMS)) {
+      return "Layers whose values are summed";
+    }
     return key.equals(RecipeLimits.RAMPS)
         ? "Most bins into which a numeric column is divided"
         : setting(key)

@@ -13,6 +13,7 @@ import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.algorithm.solve.SolveRounds;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.settings.Settings;
@@ -47,6 +48,9 @@ final class RecipeLimits {
 
   /** The key of the most bins in a column, which is no setting. */
   static final String RAMPS = "data.columns.ramps";
+
+  /** The key of the layers over which a solved network publishes sums, which is no setting. */
+  static final String SUMS = "pruning.sums";
 
   static final String UNSET = "unset";
 
@@ -133,6 +137,9 @@ final class RecipeLimits {
     if (!ramps.isEmpty() && Collections.max(ramps) > mostRamps()) {
       found.put(RAMPS, String.valueOf(Collections.max(ramps)));
     }
+    if (sumsMoreLayers()) {
+      found.put(SUMS, "most layers");
+    }
     return found;
   }
 
@@ -155,7 +162,10 @@ final class RecipeLimits {
             hasOtherSteps && training.getLocalSteps() < fewestSteps,
             Risk.LONG_TRAINING,
             (hasOtherSteps && training.getLocalSteps() > fewestSteps)
-                || definition.getRounds() > (areImages ? IMAGE_ROUNDS : TABLE_ROUNDS),
+                || (!solves()
+                    && definition.getRounds() > (areImages ? IMAGE_ROUNDS : TABLE_ROUNDS)),
+            Risk.MORE_LAYERS,
+            keys.contains(SUMS),
             Risk.FINE_BINS,
             keys.contains(RAMPS),
             Risk.MOMENTUM,
@@ -176,8 +186,7 @@ final class RecipeLimits {
     limits.put(
         Settings.ROUNDS,
         solves()
-            ? exactly(
-                Settings.ROUNDS, MaskPolicy.removes(definition, Removal.SOLVED_CHANNELS) ? 2 : 1)
+            ? exactly(Settings.ROUNDS, solvedRounds())
             // The operator could end a longer run early anyway.
             : Usual.atMost(
                 areImages || hasLongRounds() ? IMAGE_ROUNDS : TABLE_ROUNDS,
@@ -188,6 +197,17 @@ final class RecipeLimits {
         Usual.atMost(
             WIDTH, Objects.requireNonNullElse(definition.getArchitecture().getWidth(), 0)));
     limit(Settings.LOSS, loss());
+  }
+
+  /** The rounds of a refit need no question of their own, because its sums have one. */
+  private int solvedRounds() {
+    return sumsMoreLayers()
+        ? definition.getRounds()
+        : MaskPolicy.removes(definition, Removal.SOLVED_CHANNELS) ? 2 : 1;
+  }
+
+  private boolean sumsMoreLayers() {
+    return solves() && new SolveRounds(definition).sumsMoreLayers();
   }
 
   private Usual network() {
@@ -337,7 +357,8 @@ final class RecipeLimits {
     String policy = definition.getPruning().getPolicy();
     List<String> policies = new ArrayList<>(List.of("none"));
     if (solves()) {
-      policies.add("surgeon");
+      policies.addAll(
+          List.of("shrink", "surgeon")); // any further sums are a deviation of their own
     } else if (run.continuesFrom().isEmpty() && run.hasLayers()) {
       policies.add("units"); // any size limit may lead to it
     }

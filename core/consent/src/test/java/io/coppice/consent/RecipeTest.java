@@ -265,6 +265,20 @@ class RecipeTest {
   }
 
   @Test
+  void oneQuestionCoversTheSumsOfTheCutAndOfTheRefit() {
+    String solved = ONNX + "resnet8.onnx algorithm=solve pruning.policy=shrink";
+    TrainingPlan refitted = define(solved + " max-macs=2M");
+    TrainingPlan onlyCut = define(solved + " max-macs=2M rounds=2");
+
+    assertThat(refitted.lastRound()).isGreaterThan(1);
+    for (TrainingPlan run : List.of(refitted, onlyCut)) {
+      assertThat(Recipe.deviations(run)).containsOnlyKeys("pruning.sums");
+      assertThat(Recipe.risks(run)).containsExactly(Recipe.Risk.MORE_LAYERS);
+    }
+    assertThat(Recipe.deviations(define(solved))).as("the sums of surgeon").isEmpty();
+  }
+
+  @Test
   void aNewPolicyAlgorithmOrUploadIsNamed() {
     TrainingRun run = TrainingRun.newBuilder(define("privacy.epsilon=3").definition()).build();
     run.setAlgorithm("sketches");

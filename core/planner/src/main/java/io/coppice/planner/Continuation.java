@@ -49,6 +49,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.run.Algorithm;
 import io.coppice.run.Setting;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
@@ -305,6 +306,9 @@ public final class Continuation {
         || changes(draft, run, DENSITY, MAX_DENSITY)
         || draft.given().has(MAX_TRAFFIC)) {
       dropped.addAll(MaskPolicy.SPECIAL_SETTINGS);
+    }
+    if (Algorithm.of(run).solvesHead()) {
+      dropped.add(ROUNDS); // they follow from what is left to cut
     }
     if (isCut(run) && !draft.cutsUnits()) {
       dropped.add(RECONFIGURE_EVERY); // other policies interpret this interval differently

@@ -31,7 +31,7 @@ enum InitialWeights {
       return UNTRAINED;
     }
     if (draft.continues()
-        || Pretrained.hasNewHead(draft)
+        || Pretrained.isIn(draft)
         || !model.getFrozen().isEmpty()
         || FineTuning.isExported(run)) {
       return TRAINED;
@@ -51,6 +51,31 @@ enum InitialWeights {
             && layout.prunable().stream().allMatch(weight -> looksRandom(weight, values))
         ? UNTRAINED
         : UNKNOWN;
+  }
+
+  /**
+   * Whether a network's weights are still random, although the export may have folded away the
+   * scales that would prove it. Trained weights have longer tails than a normal distribution.
+   */
+  static boolean areRandom(Weights model) {
+    ParameterLayout layout = model.layout();
+    float[] values = model.dense();
+    return layout.tensors().stream().allMatch(t -> !isScale(t, layout) || isConstant(t, values))
+        && layout.prunable().stream()
+            .allMatch(weight -> looksRandom(weight, values) && !hasLongTails(weight, values));
+  }
+
+  /** Whether the kurtosis exceeds that of a normal distribution by far more than chance. */
+  private static boolean hasLongTails(ParameterTensor weight, float[] values) {
+    double squares = 0;
+    double fourths = 0;
+    for (int i = weight.offset(); i < weight.end(); i++) {
+      double square = (double) values[i] * values[i];
+      squares += square;
+      fourths += square * square;
+    }
+    return weight.size() * fourths / (squares * squares)
+        > 3.1 + 8 * Math.sqrt(24.0 / weight.size());
   }
 
   /**

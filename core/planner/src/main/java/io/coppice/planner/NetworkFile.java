@@ -19,6 +19,8 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.VanishingSignal;
 import io.coppice.pruning.Growth;
 import io.coppice.run.ImportedNetwork;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.nio.file.Path;
@@ -140,6 +142,12 @@ final class NetworkFile {
       return Optional.empty();
     }
     double density = ImportedNetwork.density(run);
+    if (density < 1 && (draft.cutsUnits() || MaskPolicy.removes(run, Removal.SOLVED_CHANNELS))) {
+      return Optional.of(
+          Diagnostic.info(
+              "Your network is pruned to density %s, but the policy %s removes only whole neurons and channels, so its single pruned weights become active again. To keep them at zero, use --pruning none without a size limit.",
+              Figures.decimals(density, 4), run.getPruning().getPolicy()));
+    }
     if (density < 1) {
       return Optional.of(
           Diagnostic.info(

@@ -2,6 +2,7 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.DENSITY;
+import static io.coppice.run.settings.Settings.KEEPS_LAYERS;
 import static io.coppice.run.settings.Settings.MAX_TRAFFIC;
 import static io.coppice.run.settings.Settings.NETWORK;
 import static io.coppice.run.settings.Settings.POLICY;
@@ -12,6 +13,7 @@ import io.coppice.common.Figures;
 import io.coppice.data.DataKind;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.protocol.RunDefinition;
+import io.coppice.pruning.Units;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SizeLimit;
@@ -19,7 +21,7 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
-import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.Shrink;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.view.RunCosts;
 import io.coppice.schemas.RecordCopies;
@@ -55,6 +57,10 @@ final class PolicyChoice {
       if (draft.cutsUnits() && isCutAtOnce(run)) {
         draft.choose(AT_ONCE);
       }
+      if (draft.cutsUnits()
+          && !Units.of(TrainingPlan.architecture(run).stack()).parts().isEmpty()) {
+        draft.choose(KEEPS_LAYERS, true, "a cut could otherwise empty a layer");
+      }
     } catch (IllegalArgumentException _) {
       // The network does not fit its data, and the validator will say why.
     }
@@ -63,7 +69,7 @@ final class PolicyChoice {
   /** The table. Without a size, it is empty: nothing is pruned, or retraining keeps its rule. */
   private static Optional<Choice<String>> bySize(RunDraft draft, TrainingRun run) {
     if (SizeLimitDefaults.needsCut(draft, run)) {
-      String policy = draft.solves() ? Surgeon.NAME : UnitPruning.NAME;
+      String policy = draft.solves() ? Shrink.NAME : UnitPruning.NAME;
       return policy(policy, "the network exceeds the size limit");
     }
     if (!draft.solves() && (draft.get(DENSITY).isPresent() || draft.get(MAX_TRAFFIC).isPresent())) {
@@ -75,7 +81,7 @@ final class PolicyChoice {
     if (draft.solves() && !draft.continues()) {
       return Pretrained.staysWhole(draft)
           ? policy(RunDefinition.NO_PRUNING, "the network has no channels to spare")
-          : policy(Surgeon.NAME, "one round cuts channels; one more solves the head");
+          : policy(Shrink.NAME, "one round cuts channels; one more solves the head");
     }
     return Optional.empty();
   }

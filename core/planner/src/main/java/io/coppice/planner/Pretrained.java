@@ -1,10 +1,13 @@
 package io.coppice.planner;
 
 import static io.coppice.run.settings.DataSettings.CLASS_NAMES;
+import static io.coppice.run.settings.DataSettings.PICTURE_SIZE;
 import static io.coppice.run.settings.Settings.ALGORITHM;
 import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.FILE;
+import static io.coppice.run.settings.Settings.INPUT;
 import static io.coppice.run.settings.Settings.NETWORK;
+import static io.coppice.run.settings.Settings.POLICY;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Weights;
@@ -12,19 +15,22 @@ import io.coppice.common.user.UserError;
 import io.coppice.data.DataSpec;
 import io.coppice.data.ImageFit;
 import io.coppice.data.PixelScaling;
-import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.onnx.Backbone;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.learning.solve.CuttableChannels.Scope;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.relay.CachedFile;
 import io.coppice.run.algorithm.solve.Solve;
+import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.MaskPolicy.Removal;
+import io.coppice.run.policy.Shrink;
 import io.coppice.run.settings.ModelFile;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * Plans transfer learning for images: a new classification head on MobileNet, or on the user's
@@ -32,25 +38,61 @@ import java.util.stream.Stream;
  */
 final class Pretrained {
 
+  /**
+   * A network that has got a new head.
+   *
+   * @param isPretrained false if its weights are still random, so that all must be trained
+   * @param shortening what it has lost to fit a size limit, as a sentence
+   */
+  record NewHead(OnnxNetwork network, boolean isPretrained, Optional<String> shortening) {}
+
   private Pretrained() {}
 
   /**
    * Reads the user's network, or gives a pretrained one a new head, which is fitted in closed form.
    */
   static void choose(RunDraft draft) {
-    if (hasNewHead(draft) || isSolved(draft)) {
+    if (isIn(draft) || isSolved(draft)) {
       draft.choose(ALGORITHM, Solve.NAME, "the network is pretrained");
     }
+    checkPolicy(draft);
     // Keep the model in the draft, so that later planning steps need not read a large file again.
     draft.startFrom(
         hasNewHead(draft)
             ? UserError.reading("--model", () -> ModelFile.toLog(network(draft)))
             : new DefinitionBuilder(draft).before(NETWORK).getModel());
-    Stream.of(note(draft), wholeLayers(draft))
-        .flatMap(Optional::stream)
-        .reduce((text, more) -> text + " " + more)
-        .map(Diagnostic::info)
-        .ifPresent(draft::tell);
+    note(draft).map(Diagnostic::info).ifPresent(draft::tell);
+    if (hasNewHead(draft) && !isIn(draft)) {
+      draft.tell(
+          Diagnostic.warning(
+              "untrained-network",
+              "The weights of %s look random, so the run trains all layers from scratch. If they are trained, add --set algorithm=solve.",
+              draft.get(FILE).orElseThrow().getFileName()));
+    }
+  }
+
+  /** Refuses a policy that needs gradient steps, before its own checks lead the user astray. */
+  private static void checkPolicy(RunDraft draft) {
+    Optional<MaskPolicy> other =
+        draft
+            .given()
+            .get(POLICY)
+            .filter(name -> !name.equals(RunDefinition.NO_PRUNING))
+            .flatMap(MaskPolicy::find)
+            .filter(policy -> policy.removes() != Removal.SOLVED_CHANNELS);
+    if (draft.solves() && other.isPresent()) {
+      throw UserError.badInput(
+          "Policy %s needs gradient steps, which a pretrained network does not take. Leave --pruning out, because --max-macs or --max-size makes it smaller. %s",
+          other.get().name(),
+          unfitFile(draft).isPresent()
+              ? "--set algorithm=fedavg fine-tunes all its weights instead, with far more traffic."
+              : draft.continues() ? "" : Solve.OTHERWISE);
+    }
+  }
+
+  /** Whether the run starts from a pretrained network with a new head. */
+  static boolean isIn(RunDraft draft) {
+    return isMobileNet(draft) || (hasNewHead(draft) && draft.newHead().isPretrained);
   }
 
   /** Returns the initial weights of an imported network. */
@@ -60,7 +102,7 @@ final class Pretrained {
         : draft.get(FILE).map(ModelFile::weights);
   }
 
-  /** Whether a pretrained network gets a new head. Downloads nothing. */
+  /** Whether the network gets a new head. Downloads nothing. */
   static boolean hasNewHead(RunDraft draft) {
     return isMobileNet(draft) || unfitFile(draft).isPresent();
   }
@@ -103,7 +145,7 @@ final class Pretrained {
   static boolean staysWhole(RunDraft draft) {
     return isSolved(draft)
         || NetworkFile.layers(draft.given())
-            .filter(stack -> !new CuttableChannels(stack).hasWideLayers())
+            .filter(stack -> !new CuttableChannels(stack, Scope.POINTWISE).hasWideLayers())
             .isPresent();
   }
 
@@ -136,6 +178,11 @@ final class Pretrained {
    *     data
    */
   static OnnxNetwork network(RunDraft draft) {
+    return draft.newHead().network;
+  }
+
+  /** Does the work of {@link #network}. The draft keeps the result. */
+  static NewHead newHead(RunDraft draft) {
     int classes = classes(draft).size();
     if (classes < 2 || !draft.data().columns().isEmpty()) {
       throw UserError.badInput(
@@ -146,8 +193,38 @@ final class Pretrained {
         "--model",
         () ->
             NetworkFile.backbone(draft.given())
-                .orElseGet(() -> mobileNet(draft))
-                .withHead(classes));
+                .map(file -> newHead(draft, file, classes))
+                .orElseGet(
+                    () -> new NewHead(mobileNet(draft).withHead(classes), true, Optional.empty())));
+  }
+
+  private static NewHead newHead(RunDraft draft, Backbone file, int classes) {
+    Overrides given = draft.given();
+    OnnxNetwork whole = file.withHead(classes);
+    boolean isSolved = given.get(ALGORITHM).orElse(Solve.NAME).equals(Solve.NAME);
+    if (!(isSolved && given.has(ALGORITHM))
+        && !file.hasAddedHead()
+        && InitialWeights.areRandom(whole.weights())) {
+      return new NewHead(file.withUntrainedHead(classes), false, Optional.empty());
+    }
+    String policy = given.get(POLICY).orElse(Shrink.NAME);
+    boolean mayCut = MaskPolicy.cutsAllChannels(policy);
+    if (!isSolved
+        || !(mayCut || policy.equals(RunDefinition.NO_PRUNING))
+        || SizeLimitDefaults.holdsSolved(draft, whole.architecture())) {
+      return new NewHead(whole, true, Optional.empty());
+    }
+    // The size of arrays is fixed, and so is that of a model whose file states its preprocessing.
+    boolean mayResize =
+        draft.facts().data().filter(data -> data.own().areResizable()).isPresent()
+            && NetworkFile.preparation(given).isEmpty()
+            && !given.has(INPUT, PICTURE_SIZE);
+    Shortening rule = new Shortening(file, classes, given.sizeLimit(), mayCut);
+    Optional<Shortening.Start> start = rule.choose(mayResize);
+    return new NewHead(
+        start.map(own -> own.network().withHead(classes)).orElse(whole),
+        true,
+        start.map(rule::describe));
   }
 
   private static Backbone mobileNet(RunDraft draft) {
@@ -211,19 +288,5 @@ final class Pretrained {
     }
     boolean areBytes = scaling.equals(PixelScaling.bytes(scaling.means().size()));
     return areBytes ? sentence.formatted("go from 0 to 255") : "";
-  }
-
-  /** Tells the user how many layers of their network channel pruning can shrink. */
-  static Optional<String> wholeLayers(RunDraft draft) {
-    Optional<LayerStack> layers = NetworkFile.layers(draft.given());
-    if (layers.isEmpty() || !draft.solves() || isSolved(draft)) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        "Pruning can cut the inputs of %d of its %d layers: pointwise convolutions and a head that alone read up to %,d channels. All other channels stay whole."
-            .formatted(
-                new CuttableChannels(layers.get()).readers().size(),
-                layers.get().layout().prunable().size(),
-                CuttableChannels.WIDEST));
   }
 }

@@ -72,6 +72,7 @@ final class RunDraft {
   private DataSpec proposed = DataSpec.ofClasses(List.of());
   private Optional<ModelDefinition> model = Optional.empty();
   private Optional<Weights> weights = Optional.empty();
+  private Optional<Pretrained.NewHead> newHead = Optional.empty();
   private Optional<RunDraft> statistics = Optional.empty();
 
   RunDraft(Overrides given, Facts facts) {
@@ -197,6 +198,12 @@ final class RunDraft {
   Optional<Weights> weights() {
     weights = weights.or(() -> Pretrained.weights(this));
     return weights;
+  }
+
+  /** The network with its new head, if {@link Pretrained#hasNewHead} is true. */
+  Pretrained.NewHead newHead() {
+    newHead = newHead.or(() -> Optional.of(Pretrained.newHead(this)));
+    return newHead.orElseThrow();
   }
 
   /** Replaces the weights of the file, and their digests in the definition. */

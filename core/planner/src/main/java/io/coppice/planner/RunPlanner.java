@@ -39,6 +39,7 @@ public final class RunPlanner {
           NetworkFile::checkInitialisation,
           SizeLimitDefaults::choose,
           PolicyChoice::choose,
+          CutDefaults::choose,
           DensityDefaults::choose,
           FineTuning::choose,
           Simulation::chooseCost,
@@ -105,7 +106,7 @@ public final class RunPlanner {
             : draft.statistics().map(first -> new DefinitionBuilder(first).build()),
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
-        PolicyChoice.hint(draft, run),
+        CutDefaults.describe(draft, run).or(() -> PolicyChoice.hint(draft, run)),
         draft::weights);
   }
 

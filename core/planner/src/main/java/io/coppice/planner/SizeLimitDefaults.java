@@ -10,6 +10,7 @@ import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.NetworkSize;
 import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.Obstacle;
 import io.coppice.pruning.UnitMasks;
@@ -21,9 +22,12 @@ import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Smallest;
 import io.coppice.run.policy.UnitPruning;
+import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
+import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -68,7 +72,23 @@ final class SizeLimitDefaults {
     }
     Architecture network = TrainingPlan.architecture(run);
     return !SizeLimit.ofNetwork(run).holds(start(draft, network))
-        && !(draft.solves() && new CuttableChannels(network.stack()).readers().isEmpty());
+        && !(draft.solves()
+            && new CuttableChannels(network.stack(), Scope.ALL).readers().isEmpty());
+  }
+
+  /** Whether a network with a solved head fits the user's limit, before the draft has its model. */
+  static boolean holdsSolved(RunDraft draft, Architecture network) {
+    SizeLimit limit = draft.given().sizeLimit();
+    if (limit.maxBytes() == SizeLimit.UNLIMITED) {
+      return network.stack().multiplications() <= limit.maxMacs();
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(Settings.FILE);
+    run.setLoss(Loss.SOFTMAX_CROSS_ENTROPY);
+    run.getArchitecture().setClasses(network.classes());
+    run.getArchitecture()
+        .setInputShape(List.of(network.channels(), network.height(), network.width()));
+    DataSettings.completeScaling(run);
+    return limit.holds(Footprint.of(run, network));
   }
 
   /** The bytes of a model's file that are not weights, so that pruning cannot save them. */
@@ -164,6 +184,9 @@ final class SizeLimitDefaults {
       RunDraft draft, TrainingRun run, String policy, boolean promisesSize) {
     if (!promisesSize && !fitsByWidth(draft, run) && draft.given().has(POLICY)) {
       return " Policy %s cannot promise a size, so leave --pruning out.".formatted(policy);
+    }
+    if (draft.solves() && draft.given().has(POLICY) && !MaskPolicy.cutsAllChannels(policy)) {
+      return " Without --pruning, it can be smaller.";
     }
     if (fitsByWidth(draft, run) && draft.given().has(WIDTH)) {
       return " A narrower network may fit, so leave model.width out.";

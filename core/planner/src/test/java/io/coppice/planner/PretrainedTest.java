@@ -24,6 +24,7 @@ import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.learning.training.Predictor;
 import io.coppice.protocol.relay.CachedFile;
 import io.coppice.run.LogData;
@@ -51,7 +52,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class PretrainedTest {
 
   private static final Path RESNET =
-      Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx");
+      Repository.file("core/learning/src/test/resources/onnx/resnet8_trained.onnx");
 
   @TempDir private Path directory;
 
@@ -100,11 +101,11 @@ class PretrainedTest {
 
   @ParameterizedTest
   @CsvSource({
-    "none, 1M, 128, 64, surgeon",
-    "42kB, 2M, 256, 64, surgeon",
-    "none, 2M, 256, 48, surgeon",
-    "140kB, 8M, 384, 64, surgeon",
-    "35kB, none, 256, 80, surgeon",
+    "none, 1M, 128, 64, shrink",
+    "42kB, 2M, 256, 64, shrink",
+    "none, 2M, 256, 48, shrink",
+    "140kB, 8M, 384, 64, shrink",
+    "35kB, none, 256, 80, shrink",
     "1MB, 20M, 384, 80, none"
   })
   void aSizeLimitChoosesTheStart(String size, String macs, int features, int side, String policy)
@@ -140,7 +141,8 @@ class PretrainedTest {
     TrainingRun run = suited(named, 64, 2).definition();
 
     LayerStack network = TrainingPlan.architecture(run).stack();
-    assertThat(SizeLimit.ofNetwork(run).holds(new CuttableChannels(network).smallest())).isTrue();
+    assertThat(SizeLimit.ofNetwork(run).holds(new CuttableChannels(network, Scope.ALL).smallest()))
+        .isTrue();
   }
 
   @Test
@@ -150,7 +152,7 @@ class PretrainedTest {
 
     assertThat(Plans.define(new Overrides(), Plans.after(first)).getRounds()).isEqualTo(1);
     TrainingRun lower = Plans.define(new Overrides().set("max-size=70kB"), Plans.after(first));
-    assertThat(lower.getPruning().getPolicy()).isEqualTo("surgeon");
+    assertThat(lower.getPruning().getPolicy()).isEqualTo("shrink");
     assertThat(lower.getRounds()).isEqualTo(2);
     assertThatThrownBy(() -> Plans.define(new Overrides().set("max-macs=1k"), Plans.after(first)))
         .hasMessageContaining("fresh start");
@@ -203,16 +205,15 @@ class PretrainedTest {
   @CsvSource({
     "training.learning-rate=0.05, takes no gradient steps",
     "rounds=50, solve needs 1",
-    "pruning.policy=prunefl, must be surgeon or none"
+    "pruning.policy=prunefl, Leave --pruning out"
   })
   void aNewHeadIsSolvedAndNotTrained(String setting, String sentence) throws IOException {
     Plan plan = suited(new Overrides().set("model.file=" + RESNET), 64, 3);
     assertThat(plan.definition().getAlgorithm()).isEqualTo("solve");
-    assertThat(plan.diagnostics().toString()).contains("can cut the inputs of 1 of");
 
     assertThatThrownBy(
             () -> suited(new Overrides().set("model.file=" + RESNET).set(setting), 64, 3))
-        .hasMessageContainingAll(sentence, "--model lenet5");
+        .hasMessageContaining(sentence);
   }
 
   @Test

@@ -17,6 +17,8 @@ import io.coppice.learning.export.CompactModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
+import io.coppice.learning.solve.CuttableChannels;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.pruning.CompactStack;
 import io.coppice.run.Footprint;
 import io.coppice.run.SizeLimit;
@@ -26,7 +28,7 @@ import io.coppice.run.Values;
 import io.coppice.run.policy.Decider;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.RoundOutcome;
-import io.coppice.run.policy.Surgeon;
+import io.coppice.run.policy.Shrink;
 import io.coppice.run.view.PrivacyGuarantee;
 import io.coppice.schemas.EarlierRound;
 import io.coppice.schemas.ModelDefinition;
@@ -126,10 +128,11 @@ class SizeLimitDefaultsTest {
             pixels,
             IntStream.range(0, pixels.length).map(i -> i % 3).toArray());
     Weights before = Weights.ofDense(first, InitialParameters.of(run.architecture(), 1));
-    double[] sums = new ChannelSurgeon(stack, () -> null).sums(images, before);
+    double[] sums =
+        new ChannelSurgeon(new CuttableChannels(stack, Scope.ALL), () -> null).sums(images, before);
     Values total =
         new Values.Sum(Arrays.stream(sums).mapToLong(x -> (long) (x * 0x1p20)).toArray());
-    return new Surgeon().initialMask(run, run.algorithm().server(run).apply(0, total, before));
+    return new Shrink().initialMask(run, run.algorithm().server(run).apply(0, total, before));
   }
 
   /** Writes a model with the longest texts that its file can have. */

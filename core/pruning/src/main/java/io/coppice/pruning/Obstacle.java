@@ -15,8 +15,10 @@ public enum Obstacle {
   REARRANGEMENT(
       "Coppice cannot follow them through a reshape, or through a layer with transposed axes"),
   UNPRUNABLE("a layer that is never pruned makes or reads them"),
+  POINTWISE(
+      "the policy surgeon needs 16 to 1,024 channels, and a 1 x 1 convolution as their only reader"),
   PRETRAINED(
-      "a pretrained layer needs 16 to 1,024 channels, and a 1 x 1 convolution as its only reader");
+      "a pretrained layer needs at least 16 channels, and each layer that reads them may have at most 1,024 inputs");
 
   private static final int NAMED_LAYERS = 12;
 

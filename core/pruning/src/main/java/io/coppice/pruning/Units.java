@@ -118,8 +118,49 @@ public record Units(
     return only(filled(active), full);
   }
 
-  /** Adds units, so that every group has at least one, and whole blocks of channels. */
+  /**
+   * The outputs of each layer that makes only some units of a group. In {@code x + cat(a(x),
+   * b(x))}, the sum merges the outputs of a and b into one group, and neither may lose all its own.
+   */
+  public List<int[]> parts(Group group) {
+    return layers.stream()
+        .map(Layer::made)
+        .filter(made -> made.length < group.units.length)
+        .filter(made -> Arrays.binarySearch(group.units, made[0]) >= 0)
+        .toList();
+  }
+
+  /** The {@link #parts(Group)} of all groups that can be cut. */
+  public List<int[]> parts() {
+    return groups.stream().filter(g -> !g.fixed).flatMap(group -> parts(group).stream()).toList();
+  }
+
+  /** All inputs and outputs of the layers that read or make one of these units. */
+  public BitSet neighbours(List<Integer> units) {
+    BitSet given = new BitSet();
+    units.forEach(given::set);
+    BitSet found = new BitSet();
+    for (Layer layer : layers) {
+      int[] own = IntStream.concat(Arrays.stream(layer.made), Arrays.stream(layer.read)).toArray();
+      if (Arrays.stream(own).anyMatch(given::get)) {
+        Arrays.stream(own).forEach(found::set);
+      }
+    }
+    return found;
+  }
+
+  /** Adds units, so that every layer has at least one, and every group whole blocks of channels. */
   BitSet filled(BitSet needed) {
+    BitSet filled = inBlocks(needed);
+    for (Layer layer : layers) {
+      if (Arrays.stream(layer.made).noneMatch(filled::get)) {
+        filled.set(layer.made[0]);
+      }
+    }
+    return filled;
+  }
+
+  private BitSet inBlocks(BitSet needed) {
     BitSet filled = (BitSet) needed.clone();
     for (Group group : groups) {
       int present = (int) Arrays.stream(group.units).filter(filled::get).count();

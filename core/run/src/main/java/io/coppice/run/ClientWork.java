@@ -1,6 +1,7 @@
 package io.coppice.run;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.common.model.Weights;
 import io.coppice.engine.Network;
 import java.util.List;
 import java.util.Optional;
@@ -51,6 +52,9 @@ public interface ClientWork extends AutoCloseable {
 
     /** Whether the round still wants this update. Each call reads the log. */
     boolean isAsked();
+
+    /** Reads the run's initial weights from the log, which may mean a download. */
+    Weights initialWeights();
 
     /**
      * Tells the device's owner that it was too slow for this round.

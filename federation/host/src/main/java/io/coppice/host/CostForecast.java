@@ -4,7 +4,10 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.Role;
+import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
+import io.coppice.run.algorithm.solve.SolveRounds;
+import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;
 import io.coppice.run.view.RunCosts.Traffic;
@@ -23,6 +26,9 @@ final class CostForecast {
   private static final int LARGE_PARAMETERS = 1_000_000;
   private static final long LARGE_HEAP_BYTES = 50_000_000;
   private static final double LARGE_LOG_BYTES = 1e9;
+
+  /** The speed of a forward pass with its sums, on one core. */
+  private static final double MULTIPLICATIONS_PER_SECOND = 1e10;
 
   private final TrainingPlan run;
   private final Optional<Capacity> host;
@@ -72,8 +78,16 @@ final class CostForecast {
         || most.log() >= LARGE_LOG_BYTES;
   }
 
+  /** Whether the run makes a user's pretrained network fit a size limit. */
+  private boolean isShrunk() {
+    return run.algorithm().solvesHead()
+        && SizeLimit.of(run.definition()).isSet()
+        && run.continuesFrom().isEmpty()
+        && !KnownNetwork.isIn(run.definition());
+  }
+
   private List<Diagnostic> costs() {
-    if (!isLarge()) {
+    if (!isLarge() && !isShrunk()) {
       return List.of();
     }
     List<Diagnostic> lines = new ArrayList<>();
@@ -93,6 +107,13 @@ final class CostForecast {
         Diagnostic.info(
             "  Each partner needs %s of memory, of which %s are Java's heap. Its data and any Python script need more.",
             Figures.bytes(RunCosts.partnerMemory(run)), Figures.bytes(RunCosts.partnerHeap(run))));
+    if (run.algorithm().solvesHead()) {
+      double work = new SolveRounds(run.definition()).multiplicationsPerImage();
+      lines.add(
+          Diagnostic.info(
+              "  Each partner computes for about %s per 100 photos on one core of a laptop.",
+              Figures.duration(Math.ceil(100 * work / MULTIPLICATIONS_PER_SECOND))));
+    }
     lines.add(
         Diagnostic.info(
             "  The host needs %s of disk, and %s of memory for Java's heap.",
@@ -103,9 +124,15 @@ final class CostForecast {
               "  Check the host's %s yourself, because this command has no access to the figures.",
               host.isEmpty() ? "disk and memory" : "disk"));
     }
-    lines.add(
-        Diagnostic.info(
-            "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
+    if (!run.algorithm().solvesHead()) {
+      lines.add(
+          Diagnostic.info(
+              "To save traffic and disk, use fewer --rounds, or train fewer parameters."));
+    } else if (new SolveRounds(run.definition()).refits()) {
+      lines.add(
+          Diagnostic.info(
+              "To save traffic and time, --rounds 2 leaves out the refit, which costs accuracy."));
+    }
 
     if (run.isPrivate() && run.allPartnersKeep()) {
       lines.add(

@@ -177,6 +177,8 @@ record RunStartText(Question.RunStart start, PrintWriter out) {
       case LONG_TRAINING ->
           "Longer training reveals more about which %s were used.".formatted(samples());
       case FINE_BINS -> "Finer bins reveal sums over smaller groups of people.";
+      case MORE_LAYERS ->
+          "To cut the network and refit its layers, the run publishes exact sums over your photos for nearly every layer. With them, somebody who has a photo can tell more surely whether you used it.";
       case UNASSESSED ->
           "The run uses something that is newer than your consent, so Coppice cannot say what its sums reveal.";
       case MOMENTUM -> "More momentum reveals more about which %s were used.".formatted(samples());

@@ -215,8 +215,8 @@ class DefinitionsTest {
     start 3 OPTIONAL | none | privacy=false
     start 4 OPTIONAL | none | privacy.epsilon=8 model.network=conv2
     start 3 OPTIONAL | none | model.file=ONNX/mlp_table.onnx
-    start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx
-    start 3 OPTIONAL | images | model.file=ONNX/resnet8.onnx | -
+    start 3 OPTIONAL | images | model.file=ONNX/resnet8_trained.onnx
+    start 3 OPTIONAL | images | model.file=ONNX/resnet8_trained.onnx | -
     """
         .lines();
   }

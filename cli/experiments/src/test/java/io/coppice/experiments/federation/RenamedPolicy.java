@@ -1,6 +1,7 @@
 package io.coppice.experiments.federation;
 
 import io.coppice.engine.nn.Architecture;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.run.Setting;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.Decider;
@@ -9,6 +10,7 @@ import io.coppice.run.policy.Magnitude;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.Probing;
 import io.coppice.run.policy.PruneFl;
+import io.coppice.run.policy.Shrink;
 import io.coppice.run.policy.Surgeon;
 import io.coppice.run.policy.UnitPruning;
 import io.coppice.schemas.DecisionSchedule;
@@ -45,6 +47,11 @@ public abstract class RenamedPolicy implements MaskPolicy {
   @Override
   public Removal removes() {
     return original.removes();
+  }
+
+  @Override
+  public Scope scope() {
+    return original.scope();
   }
 
   @Override
@@ -122,6 +129,12 @@ public abstract class RenamedPolicy implements MaskPolicy {
   public static final class OfPruneFl extends RenamedPolicy {
     public OfPruneFl() {
       super(new PruneFl());
+    }
+  }
+
+  public static final class OfShrink extends RenamedPolicy {
+    public OfShrink() {
+      super(new Shrink());
     }
   }
 

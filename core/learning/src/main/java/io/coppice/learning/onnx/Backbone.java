@@ -9,6 +9,7 @@ import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
 import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -42,10 +43,14 @@ public final class Backbone {
   private final GraphReader.Result whole;
 
   Backbone(OnnxSource source, String name) {
+    this(source, name, Graph.of(PreparationGraph.remove(CalibrationGraph.remove(source.model()))));
+  }
+
+  private Backbone(OnnxSource source, String name, Graph graph) {
     this.source = source;
     this.file = source.model();
     this.name = name;
-    this.graph = Graph.of(PreparationGraph.remove(CalibrationGraph.remove(file)));
+    this.graph = graph;
     this.whole = GraphReader.read(graph);
   }
 
@@ -127,7 +132,43 @@ public final class Backbone {
   }
 
   private List<String> variables(Node node) {
-    return node.inputs().stream().filter(whole.variables()::contains).toList();
+    return node.inputs().stream().filter(whole.variables()::containsKey).toList();
+  }
+
+  /** The graph without its own head. */
+  private Graph body() {
+    String features =
+        head().map(node -> node.input(0)).orElseGet(() -> before(Backbone::isAfterFeatures));
+    return graph.with(features, graph.constants(), graph.nodes());
+  }
+
+  /** The network up to the end of each of its blocks, the shortest first. */
+  public List<Backbone> shortened() {
+    Graph body = body();
+    return BlockEnds.of(body, GraphReader.read(body)).stream()
+        .map(end -> new Backbone(source, name, graph.with(end, graph.constants(), graph.nodes())))
+        .toList();
+  }
+
+  /** The longer side of the images that the network takes, in pixels. */
+  public int side() {
+    return Collections.max(graph.sampleShape());
+  }
+
+  /**
+   * Returns the network for images with this longer side, and the same proportions. It is empty if
+   * the graph fixes the size of its maps, or they would be too small for its kernels.
+   */
+  public Optional<Backbone> withSide(int side) {
+    List<Integer> shape =
+        graph.sampleShape().stream()
+            .map(length -> length > 3 ? Math.max(4, length * side / side()) : length)
+            .toList();
+    try {
+      return Optional.of(new Backbone(source, name, graph.withSampleShape(shape)));
+    } catch (IllegalArgumentException _) {
+      return Optional.empty();
+    }
   }
 
   /**
@@ -137,9 +178,17 @@ public final class Backbone {
    * @throws IllegalArgumentException if Coppice has no layers for the result
    */
   public OnnxNetwork withHead(int classes) {
-    String features =
-        head().map(node -> node.input(0)).orElseGet(() -> before(Backbone::isAfterFeatures));
-    Graph body = graph.with(features, graph.constants(), graph.nodes());
+    return withHead(classes, /* isSolved= */ true);
+  }
+
+  /** Like {@link #withHead}, for a network that is not pretrained, and so gets no {@link #HEAD}. */
+  public OnnxNetwork withUntrainedHead(int classes) {
+    return withHead(classes, /* isSolved= */ false);
+  }
+
+  private OnnxNetwork withHead(int classes, boolean isSolved) {
+    Graph body = body();
+    String features = body.output();
     GraphReader.Result read = GraphReader.read(body);
     ModelProto.Builder model = StoredGraph.of(name, body, file, read, Set.of()).toBuilder();
     GraphProto.Builder result = model.getGraphBuilder();
@@ -162,7 +211,7 @@ public final class Backbone {
                 headWeights(classes, maps.channels())))
         .addInitializer(Protos.tensor(head + ".bias", List.of(classes), new float[classes]))
         .setOutput(0, Protos.batch(logits, DataType.FLOAT_VALUE, List.of(classes)));
-    if (!hasAddedHead()) {
+    if (isSolved && !hasAddedHead()) {
       model.addMetadataPropsBuilder().setKey(HEAD).setValue("added");
     }
     return new OnnxNetwork(new OnnxSource(model.build(), source.unpacked()), name);

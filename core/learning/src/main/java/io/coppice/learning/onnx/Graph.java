@@ -178,6 +178,10 @@ record Graph(
         operatorSet, input, sampleShape, batch, output, constants, List.copyOf(kept.reversed()));
   }
 
+  Graph withSampleShape(List<Integer> other) {
+    return new Graph(operatorSet, input, other, batch, output, constants, nodes);
+  }
+
   /** Maps the name of each value to the node that computes it. */
   Map<String, Node> producers() {
     Map<String, Node> producers = new HashMap<>();

@@ -98,7 +98,7 @@ final class GraphReader {
    * What a graph computes.
    *
    * @param softmax the type of the last operator if that is Softmax or LogSoftmax; otherwise empty
-   * @param variables the names of the values that depend on the input
+   * @param variables the values that depend on the input, by name
    */
   record Result(
       Value input,
@@ -106,7 +106,7 @@ final class GraphReader {
       String softmax,
       Map<String, Map<Role, Tensor.Origin>> origins,
       Map<String, Reshaped> reshapes,
-      Set<String> variables) {}
+      Map<String, Value> variables) {}
 
   /**
    * Reads a graph.
@@ -125,7 +125,7 @@ final class GraphReader {
         reader.softmaxes.getOrDefault(output, ""),
         reader.origins,
         reader.reshapes,
-        reader.values.keySet());
+        reader.values);
   }
 
   /** All supported operators, including those that are supported only on constants. */

@@ -1,23 +1,22 @@
 package io.coppice.learning.solve;
 
-import static io.coppice.learning.solve.CuttableChannels.BLOCK;
-
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.model.ParameterTensor;
 import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.pruning.Units;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.Collections;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /**
  * Removes input channels from one layer, by the layer-wise Optimal Brain Surgeon (Dong, Chen and
- * Pan, 2017). Each removed channel is replaced by its least-squares estimate from the others.
+ * Pan, 2017). Each removed channel is replaced by its least-squares estimate from the others. All
+ * taps of a kernel share that estimate, so they count as further outputs.
  */
 final class CutLayer {
 
@@ -31,28 +30,26 @@ final class CutLayer {
   private static final double LEAST_RIDGE = 1e-5;
 
   /**
-   * A candidate block of channels to remove together, and the mean squared error that this causes
-   * in the logits.
-   */
-  record Offer(List<Integer> units, double error) {}
-
-  /**
    * The matrices that removing a channel updates, with one row for each input channel. A bias is
    * one more channel.
    *
-   * @param columns the weights that read each channel
+   * @param columns the weights that read each channel, tap after tap
    * @param weighted {@code columns} times the outputs' matrix from {@link ErrorWeights}
    * @param inverse the inverse of the input's Gram matrix
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Inputs(double[][] columns, double[][] weighted, double[][] inverse) {
+  record Inputs(double[][] columns, double[][] weighted, double[][] inverse) {
 
-    Inputs copy() {
-      return new Inputs(copy(columns), copy(weighted), copy(inverse));
+    /** A copy with only some channels. */
+    Inputs part(int[] channels) {
+      return new Inputs(
+          rows(channels, c -> columns[c].clone()),
+          rows(channels, c -> weighted[c].clone()),
+          rows(channels, c -> Arrays.stream(channels).mapToDouble(d -> inverse[c][d]).toArray()));
     }
 
-    private static double[][] copy(double[][] matrix) {
-      return Arrays.stream(matrix).map(double[]::clone).toArray(double[][]::new);
+    private static double[][] rows(int[] channels, IntFunction<double[]> row) {
+      return Arrays.stream(channels).mapToObj(row).toArray(double[][]::new);
     }
 
     double error(int channel) {
@@ -76,8 +73,10 @@ final class CutLayer {
   private final double[][] errorWeights;
   private final Inputs inputs;
 
-  /** Caches {@link #offers(CuttableChannels, BitSet)} until the layer changes. */
-  private Optional<List<Offer>> offers = Optional.empty();
+  /** The index of each unit among the layer's inputs, and among its outputs. */
+  private final Map<Integer, Integer> channels;
+
+  private final Map<Integer, Integer> rows;
 
   /**
    * @param gram the mean of x xᵀ over the layer's inputs x, with a 1 appended to x. It is changed
@@ -94,6 +93,8 @@ final class CutLayer {
     this.layer = layer;
     this.places = places(layer, layout);
     this.errorWeights = errorWeights;
+    this.channels = indexes(layer.read());
+    this.rows = indexes(layer.made());
     double[][] columns =
         Arrays.stream(places)
             .map(column -> Arrays.stream(column).mapToDouble(i -> parameters[i]).toArray())
@@ -105,77 +106,75 @@ final class CutLayer {
     double trace = Arrays.stream(used).mapToDouble(c -> gram[c][c]).reduce(0, Double::sum);
     double ridge = Math.max(LEAST_RIDGE, RIDGE * trace / used.length);
     Arrays.stream(used).forEach(c -> gram[c][c] += ridge);
-    this.inputs =
-        new Inputs(columns, Gram.product(columns, errorWeights), Gram.inverse(gram, used, 0));
+    double[][] weighted = new double[columns.length][columns[0].length];
+    int outputs = errorWeights.length;
+    for (int c = 0; c < columns.length; c++) {
+      for (int i = 0; i < columns[c].length; i++) {
+        Gram.addScaled(weighted[c], i - i % outputs, columns[c][i], errorWeights[i % outputs]);
+      }
+    }
+    this.inputs = new Inputs(columns, weighted, Gram.inverse(gram, used, 0));
   }
 
-  /** Where the weights are in the layout, by input channel and output. */
+  private static Map<Integer, Integer> indexes(int[] units) {
+    Map<Integer, Integer> indexes = new HashMap<>();
+    IntStream.range(0, units.length).forEach(i -> indexes.putIfAbsent(units[i], i));
+    return indexes;
+  }
+
+  /**
+   * Where the weights are in the layout, by input channel, tap and output. The bias takes part only
+   * with a single tap, because a constant would be wrong where a wider kernel covers the padding.
+   */
   private static int[][] places(Units.Layer layer, ParameterLayout layout) {
     int channels = layer.read().length;
+    int outputs = layer.made().length;
+    int taps = layer.kernel();
     int first = layout.find(layer.name(), Role.WEIGHT).orElseThrow().offset();
-    Optional<ParameterTensor> bias = layout.find(layer.name(), Role.BIAS);
-    int[][] places = new int[channels + (bias.isPresent() ? 1 : 0)][layer.made().length];
+    Optional<ParameterTensor> bias = layout.find(layer.name(), Role.BIAS).filter(_ -> taps == 1);
+    int[][] places = new int[channels + (bias.isPresent() ? 1 : 0)][taps * outputs];
     for (int c = 0; c < channels; c++) {
-      int column = first + c;
-      Arrays.setAll(places[c], row -> column + row * channels);
+      int column = first + c * taps;
+      Arrays.setAll(places[c], i -> column + i % outputs * channels * taps + i / outputs);
     }
     bias.ifPresent(tensor -> Arrays.setAll(places[channels], row -> tensor.offset() + row));
     return places;
   }
 
-  /**
-   * For each group of input channels with more than one block left, the block whose removal causes
-   * the least error.
-   */
-  List<Offer> offers(CuttableChannels channels, BitSet active) {
-    if (offers.isEmpty()) {
-      offers =
-          Optional.of(
-              channels.groups(layer).stream()
-                  .map(group -> Arrays.stream(group.units()).filter(active::get).toArray())
-                  .filter(left -> left.length > BLOCK)
-                  .map(this::offer)
-                  .toList());
-    }
-    return offers.orElseThrow();
+  boolean reads(int unit) {
+    return channels.containsKey(unit);
   }
 
-  private Offer offer(int[] candidates) {
-    List<Integer> left =
-        new ArrayList<>(Arrays.stream(candidates).mapToObj(u -> find(layer.read(), u)).toList());
-    List<Integer> units = new ArrayList<>();
-    Inputs trial = inputs.copy();
-    double error = 0;
-    do {
-      Integer cheapest = Collections.min(left, Comparator.comparingDouble(trial::error));
-      error += trial.error(cheapest);
-      trial.remove(cheapest);
-      left.remove(cheapest);
-      units.add(layer.read()[cheapest]);
-    } while (left.size() % BLOCK != 0);
-    return new Offer(units, error);
+  /** The error in the logits if this layer loses one input. */
+  double error(int unit) {
+    return inputs.error(channels.get(unit));
+  }
+
+  /** A copy of the matrices for some inputs, in their order, on which to try removals. */
+  Inputs trial(int[] units) {
+    return inputs.part(Arrays.stream(units).map(channels::get).toArray());
   }
 
   /** Removes those of the units that are inputs or outputs of this layer. */
   void remove(List<Integer> units) {
     for (int unit : units) {
-      int channel = find(layer.read(), unit);
-      int row = find(layer.made(), unit);
-      if (channel >= 0) {
-        inputs.remove(channel);
+      if (reads(unit)) {
+        inputs.remove(channels.get(unit));
       }
-      for (int c = 0; row >= 0 && c < places.length; c++) {
-        Gram.addScaled(inputs.weighted[c], -inputs.columns[c][row], errorWeights[row]);
-        inputs.columns[c][row] = 0;
-      }
-      if (channel >= 0 || row >= 0) {
-        offers = Optional.empty();
+      if (rows.containsKey(unit)) {
+        removeOutput(rows.get(unit));
       }
     }
   }
 
-  private static int find(int[] units, int unit) {
-    return IntStream.range(0, units.length).filter(i -> units[i] == unit).findFirst().orElse(-1);
+  private void removeOutput(int row) {
+    for (int c = 0; c < places.length; c++) {
+      for (int tap = 0; tap < layer.kernel(); tap++) {
+        int from = tap * errorWeights.length;
+        Gram.addScaled(inputs.weighted[c], from, -inputs.columns[c][from + row], errorWeights[row]);
+        inputs.columns[c][from + row] = 0;
+      }
+    }
   }
 
   void store(float[] parameters) {

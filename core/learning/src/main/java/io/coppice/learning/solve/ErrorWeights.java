@@ -23,12 +23,13 @@ import java.util.stream.IntStream;
  *
  * The agents' sums say how often each ReLU is active ("open"): for each input channel of a layer,
  * the share of positions at which it is neither 0 nor 6. For the head, these are the maps before
- * the pooling. Other activations count as always active.
+ * the pooling. Slope has the estimates for other activations, and for gates.
  */
 final class ErrorWeights {
 
   private final LayerStack stack;
   private final Units units;
+  private final Map<String, Slope> slopes;
 
   /** The layers from the first one whose inputs can be pruned. Earlier ones need no G. */
   private final List<Units.Layer> layers;
@@ -36,6 +37,7 @@ final class ErrorWeights {
   ErrorWeights(LayerStack stack, CuttableChannels channels) {
     this.stack = stack;
     this.units = channels.units();
+    this.slopes = Slope.of(stack.layers());
     this.layers = units.layers().stream().dropWhile(l -> !channels.readers().contains(l)).toList();
   }
 
@@ -58,14 +60,8 @@ final class ErrorWeights {
       Units.Layer layer = layers.get(l);
       boolean isPooled = l == layers.size() - 1 && headReadsMeans();
       float[] maps = isPooled ? pass.beforePooling() : pass.input(layer.name());
-      int positions = maps.length / read(layer).length;
-      for (int from = 0; from < maps.length; from += positions) {
-        int open = 0;
-        for (int i = from; i < from + positions; i++) {
-          open += maps[i] != 0 && maps[i] != 6 ? 1 : 0;
-        }
-        sums[at++] += (double) open / positions;
-      }
+      slopes.get(layer.name()).add(pass, maps, read(layer).length, sums, at);
+      at += read(layer).length;
     }
   }
 

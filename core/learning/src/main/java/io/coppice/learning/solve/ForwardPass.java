@@ -4,49 +4,105 @@ import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.KernelPolicy;
 import io.coppice.engine.Network;
+import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Supplier;
 
 /**
- * Runs images through a network one by one, and exposes the inputs of its layers. Not thread-safe.
+ * Runs images through a network, and exposes the values of its layers for one image at a time. It
+ * is quickest if the images are visited in their order. Not thread-safe.
  */
 final class ForwardPass {
 
+  /**
+   * The rows of one image's last maps are too short for the processor's vectors. Four images make a
+   * ResNet about three times as quick, but a depthwise network no quicker.
+   */
+  private static final int BATCH = 4;
+
+  /** One of the values that the network has computed. */
+  private record Tap(String kind, String layer) {}
+
   private final Network network;
+  private final Dataset images;
   private final int width;
-  private final float[] image;
-  private final float[] logits;
+  private final float[] inputs;
+  private final float[] outputs;
+  private final Map<Tap, float[]> ofBatch = new HashMap<>();
+  private int first = -1;
+  private boolean isMirrored;
+  private int current;
 
-  ForwardPass(LayerStack stack, Weights model) {
-    network = Network.forInference(stack, 1, KernelPolicy.of(stack));
+  ForwardPass(LayerStack stack, Weights model, Dataset images) {
+    boolean isDepthwise =
+        stack.parameterised().stream()
+            .anyMatch(placed -> placed.layer() instanceof LayerSpec.DepthwiseConvolution);
+    network = Network.forInference(stack, isDepthwise ? 1 : BATCH, KernelPolicy.DEFAULT);
     network.load(model);
+    this.images = images;
     width = stack.input().width();
-    image = new float[stack.input().size()];
-    logits = new float[network.outputs()];
+    inputs = new float[network.batch() * stack.input().size()];
+    outputs = new float[network.batch() * network.outputs()];
   }
 
-  void run(Dataset images, int index) {
-    images.copySample(index, image, 0);
-    network.infer(image, logits);
+  /** Makes an image the current one. */
+  void run(int image) {
+    run(image, false);
   }
 
-  /** Runs the last image again, with left and right exchanged. */
-  void runMirrored() {
-    float[] original = image.clone();
-    for (int row = 0; row < image.length; row += width) {
-      for (int x = 0; x < width; x++) {
-        image[row + x] = original[row + width - 1 - x];
+  /** Like {@link #run(int)}; left and right may be exchanged. */
+  void run(int image, boolean mirrored) {
+    current = image % network.batch();
+    if (first == image - current && isMirrored == mirrored) {
+      return;
+    }
+    first = image - current;
+    isMirrored = mirrored;
+    for (int i = 0; i < network.batch(); i++) {
+      int sample = Math.min(first + i, images.size() - 1);
+      images.copySample(sample, inputs, i * (inputs.length / network.batch()));
+    }
+    if (mirrored) {
+      float[] original = inputs.clone();
+      for (int row = 0; row < inputs.length; row += width) {
+        for (int x = 0; x < width; x++) {
+          inputs[row + x] = original[row + width - 1 - x];
+        }
       }
     }
-    network.infer(image, logits);
+    network.infer(inputs, outputs);
+    ofBatch.clear();
   }
 
-  /** A layer's input for the last image, as {@code [channel, row, column]}. */
+  /** A layer's input for the current image, as {@code [channel, row, column]}. */
   float[] input(String layer) {
-    return network.input(layer);
+    return tap(new Tap("input", layer), () -> network.input(layer));
   }
 
-  /** The input of the last average pooling, for the last image. */
+  /** Like {@link #input}, for a layer's output. */
+  float[] output(String layer) {
+    return tap(new Tap("output", layer), () -> network.output(layer));
+  }
+
+  /** Like {@link #input}, for the network's output. */
+  float[] output() {
+    return ofCurrent(outputs);
+  }
+
+  /** Like {@link #input}, for the last average pooling. */
   float[] beforePooling() {
-    return network.beforePooling();
+    return tap(new Tap("pooling", ""), network::beforePooling);
+  }
+
+  private float[] tap(Tap tap, Supplier<float[]> batch) {
+    return ofCurrent(ofBatch.computeIfAbsent(tap, _ -> batch.get()));
+  }
+
+  private float[] ofCurrent(float[] batch) {
+    int size = batch.length / network.batch();
+    return Arrays.copyOfRange(batch, current * size, (current + 1) * size);
   }
 }

@@ -126,6 +126,15 @@ final class Gram {
     }
   }
 
+  /** Adds a multiple of a whole vector to the target, from an index on. */
+  static void addScaled(double[] target, int from, double factor, double[] vector) {
+    if (factor != 0) {
+      for (int i = 0; i < vector.length; i++) {
+        target[from + i] += factor * vector[i];
+      }
+    }
+  }
+
   static double[][] product(double[][] left, double[][] right) {
     double[][] product = new double[left.length][right[0].length];
     for (int i = 0; i < left.length; i++) {

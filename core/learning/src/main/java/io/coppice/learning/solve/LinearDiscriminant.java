@@ -97,14 +97,16 @@ public final class LinearDiscriminant implements Solver {
     Gram gram = new Gram(features);
     CompactStack compact = CompactStack.of(stack, model.mask());
     int[] kept = compact.columns(weight); // the sums of the other features stay 0
-    ForwardPass pass = new ForwardPass(compact.stack(), compact.weights(model));
+    ForwardPass pass = new ForwardPass(compact.stack(), compact.weights(model), images);
     for (int image = 0; image < images.size(); image++) {
       int at = start(images.label(image));
       sums[at]++;
-      pass.run(images, image);
+      pass.run(image);
       add(pass.input(weight.layer()), kept, gram, sums, at + 1);
-      pass.runMirrored();
-      add(pass.input(weight.layer()), kept, gram, sums, at + 1 + features);
+    }
+    for (int image = 0; image < images.size(); image++) {
+      pass.run(image, /* mirrored= */ true);
+      add(pass.input(weight.layer()), kept, gram, sums, start(images.label(image)) + 1 + features);
     }
     gram.write(DoubleBuffer.wrap(sums));
     return sums;

@@ -138,9 +138,11 @@ public record NoveltyDetector(
     int[] used = usedFeatures(compact.stack(), left);
     ParameterTensor weight = weight(compact.stack());
     double[] distances = new double[Math.min(MAX_PHOTOS, photos.size())];
-    ForwardPass pass = new ForwardPass(compact.stack(), left);
+    int[] sample = new int[distances.length];
+    Arrays.setAll(sample, i -> (int) ((long) i * photos.size() / sample.length));
+    ForwardPass pass = new ForwardPass(compact.stack(), left, photos.subset(sample));
     for (int i = 0; i < distances.length; i++) {
-      pass.run(photos, (int) ((long) i * photos.size() / distances.length));
+      pass.run(i);
       distances[i] = distance(pass.input(weight.layer()), used);
     }
     Arrays.sort(distances);

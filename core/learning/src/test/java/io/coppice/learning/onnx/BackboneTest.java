@@ -50,6 +50,13 @@ class BackboneTest {
     return new Backbone(new OnnxSource(model.build()), "own");
   }
 
+  @Test
+  void aConvolutionalHeadIsNoBlock() {
+    assertThat(convolutions("Relu GlobalAveragePool Flatten Softmax").shortened())
+        .extracting(end -> end.withHead(3).stack().layout().prunable().getLast().shape())
+        .containsExactly(List.of(3, 8));
+  }
+
   @ParameterizedTest
   @CsvSource({
     "Identity, false, 5",

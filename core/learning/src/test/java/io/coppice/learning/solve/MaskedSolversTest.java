@@ -9,6 +9,7 @@ import io.coppice.common.model.Weights;
 import io.coppice.data.Dataset;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.engine.nn.InitialParameters;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
 import java.util.Arrays;
@@ -56,8 +57,8 @@ class MaskedSolversTest {
   @Test
   void solversKeepTheMaskAndLeaveTheirInputUnchanged() {
     Weights kept = model.copy();
-    Solver surgeon =
-        new ChannelSurgeon(NETWORK.stack(), new CuttableChannels(NETWORK.stack())::defaultLimit);
+    CuttableChannels channels = new CuttableChannels(NETWORK.stack(), Scope.POINTWISE);
+    Solver surgeon = new ChannelSurgeon(channels, channels::defaultLimit);
     for (Solver solver : List.of(head, surgeon)) {
       assertThat(solver.solve(solver.sums(IMAGES, model), model).mask()).isEqualTo(kept.mask());
       assertThat(model).isEqualTo(kept);

@@ -18,6 +18,7 @@ import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Loss;
 import io.coppice.engine.nn.NetworkSize;
 import io.coppice.engine.nn.Shape;
+import io.coppice.learning.solve.CuttableChannels.Scope;
 import io.coppice.learning.training.Evaluator;
 import io.coppice.pruning.CompactStack;
 import io.coppice.pruning.UnitMasks;
@@ -38,7 +39,8 @@ class SolversTest {
   private static final Architecture NETWORK = Gratings.network(4);
   private static final Weights RANDOM =
       Weights.full(NETWORK.layout(), InitialParameters.of(NETWORK, 1));
-  private static final CuttableChannels CHANNELS = new CuttableChannels(NETWORK.stack());
+  private static final CuttableChannels CHANNELS =
+      new CuttableChannels(NETWORK.stack(), Scope.POINTWISE);
   private static final Dataset TRAIN = Gratings.images(240, 4, 1);
   private static final Dataset TEST = Gratings.images(200, 4, 2);
 
@@ -46,7 +48,7 @@ class SolversTest {
   private final ChannelSurgeon surgeon = surgeon(CHANNELS.defaultLimit());
 
   private static ChannelSurgeon surgeon(NetworkSize limit) {
-    return new ChannelSurgeon(NETWORK.stack(), () -> limit);
+    return new ChannelSurgeon(CHANNELS, () -> limit);
   }
 
   private static double accuracy(Weights model) {
@@ -223,9 +225,9 @@ class SolversTest {
     assertThat(used).hasSizeLessThan(160);
     assertThat(detector.belongsTo(compact.stack(), exported)).isTrue();
     int[] accepted = new int[4];
-    ForwardPass pass = new ForwardPass(compact.stack(), exported);
+    ForwardPass pass = new ForwardPass(compact.stack(), exported, TEST);
     for (int image = 0; image < TEST.size(); image++) {
-      pass.run(TEST, image);
+      pass.run(image);
       accepted[TEST.label(image)] += detector.isKnown(pass.input("head"), used) ? 1 : 0;
     }
     assertThat(accepted[0] + accepted[1]).as("of 100 known images").isGreaterThan(85);
@@ -255,7 +257,7 @@ class SolversTest {
         new LayerStack(
             new Shape(64, 4, 4), List.of(pointwise.apply("first"), block, pointwise.apply("last")));
 
-    assertThat(new CuttableChannels(stack).readers())
+    assertThat(new CuttableChannels(stack, Scope.POINTWISE).readers())
         .extracting(Units.Layer::name)
         .containsExactly("project");
   }

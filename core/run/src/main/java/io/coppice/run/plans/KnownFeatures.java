@@ -9,6 +9,7 @@ import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
+import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.NewerRecordException;
@@ -144,10 +145,14 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
     }
   }
 
-  /** Agents of an open run only read the masks, and a plug-in needs its jar instead. */
+  /**
+   * Agents of an open run only read the masks, unless the policy decides which sums they send. A
+   * plug-in needs its jar instead.
+   */
   private static boolean needsUpgrade(TrainingRun run, Addition name) {
     if (name.field().equals(Settings.POLICY.field())) {
-      return run.getPrivacy() != null
+      boolean solves = Settings.ALGORITHM.is(run, Solve.NAME);
+      return (run.getPrivacy() != null || solves)
           && MaskPolicy.find(run).stream().allMatch(KnownFeatures::isOwn);
     }
     return name.field().equals(Settings.NETWORK.field())

@@ -507,7 +507,7 @@ public final class Settings {
           Setting.optional(
                   "pruning.policy",
                   SettingType.text("a policy that 'coppice policies' lists"),
-                  "none, or surgeon for photos. A size chooses probe, magnitude or units (docs/policies.md)",
+                  "none, or shrink for photos. A size chooses probe, magnitude, units or shrink (docs/policies.md)",
                   "How the mask changes; none is federated averaging (FedAvg)")
               .otherwise(_ -> RunDefinition.NO_PRUNING)
               .alwaysShown());
@@ -560,6 +560,13 @@ public final class Settings {
                   "0.5",
                   "Share of the network's cost that units leaves without a size limit")
               .in("pruning.targetCost"));
+
+  public static final Setting<Boolean> KEEPS_LAYERS =
+      addFixed(
+          "pruning.keeps-layers",
+          BOOLEAN,
+          false,
+          "Whether units keeps an output of each layer whose outputs are joined with those of others");
 
   public static final Setting<ImportanceRounds> IMPORTANCE_ROUNDS =
       addFixed(
@@ -643,7 +650,9 @@ public final class Settings {
   public static final List<Setting<?>> ALL =
       STORED.stream()
           .filter(
-              setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETER_BYTES).contains(setting))
+              setting ->
+                  !List.of(SHARE, KEEPS_LAYERS, NOISELESS_TRAINING, MAX_PARAMETER_BYTES)
+                      .contains(setting))
           .toList();
 
   private Settings() {}

@@ -38,6 +38,7 @@ class MaskPolicyTest {
             "probe",
             "prunefl",
             "random-sparse", // the example of docs/algorithms.md
+            "shrink",
             "surgeon",
             "units");
     assertThatThrownBy(() -> MaskPolicy.named("magic"))
