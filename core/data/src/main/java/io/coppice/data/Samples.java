@@ -59,7 +59,7 @@ public interface Samples {
 
   /** A sentence to append on how to map classes that a run does not know; it may be empty. */
   default String adviceOnClasses(DataSpec spec) {
-    return "";
+    return " To add a class, the operator starts a run with samples of it in --data.";
   }
 
   /** A hash of these columns of a sample; empty if it has no columns. */

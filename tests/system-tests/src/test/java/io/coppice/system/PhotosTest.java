@@ -3,6 +3,8 @@ package io.coppice.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.console.CommandRun;
+import io.coppice.learning.export.OnnxFile;
+import io.coppice.run.Footprint;
 import io.coppice.testing.Await;
 import io.coppice.testing.Repository;
 import io.coppice.testing.ShownOutput;
@@ -29,7 +31,7 @@ class PhotosTest extends CoalitionStory {
 
   /** Stands in for MobileNet, which would have to be downloaded. */
   private static final Path BACKBONE =
-      Repository.file("core/learning/src/test/resources/onnx/resnet8.onnx");
+      Repository.file("core/learning/src/test/resources/onnx/resnet8_trained.onnx");
 
   private static final List<String> KINDS = List.of("brown", "green", "blue");
 
@@ -94,6 +96,49 @@ class PhotosTest extends CoalitionStory {
         .as("file, label and prediction")
         .hasSize(12)
         .allMatch(line -> line.matches(".*\\.jpg,(\\w+),\\1,.*"));
+  }
+
+  @Test
+  void theNetworkShrinksToItsLimitAlthoughAPlantRestarts() throws Exception {
+    startHost();
+    operator.run("invite", "north", "east", "west");
+    for (String name : List.of("north", "east", "west")) {
+      Machine plant = hospital(name, Map.of());
+      photograph("brown", 30, plant.file("photos"));
+      photograph("green", 30, plant.file("photos"));
+      startJoin(plant, "photos", "--trust-operator", "--noise=optional").answer("yes", "yes");
+    }
+    joins.values().forEach(join -> join.await("Ready."));
+    photograph("brown", 10, operator.file("test-photos"));
+    photograph("green", 10, operator.file("test-photos"));
+    Object[] options = {
+      "--data=" + operator.file("test-photos"), "--coalition=" + operator.file("coalition")
+    };
+
+    assertThat(command("run start --run glass-1 --max-macs 2M --model " + BACKBONE, options))
+        .contains("drops its last 3 of 9 layers", "each refit one layer", "per 100 photos");
+    Machine plant = joins.keySet().iterator().next();
+    awaitRound("glass-1", 1);
+    joins.get(plant).kill();
+    joins.put(plant, plant.start("join")); // it must read the uncut weights again
+    awaitEnd("glass-1");
+    awaitChoice(plant, "glass-1");
+    assertThat(Footprint.of(plant.file("north/current/model.onnx")).macs())
+        .isLessThanOrEqualTo(2_000_000);
+    assertThat(command("audit verify glass-1")).contains("is verified");
+
+    photograph("blue", 60, plant.file("photos"));
+    joins.get(plant).await("does not know blue. Ask the operator");
+    photograph("blue", 10, operator.file("test-photos"));
+    command("run start --from last", options);
+    for (Machine.Command join : joins.values()) {
+      join.answer("yes"); // to the new class
+    }
+    awaitEnd("glass-2");
+    awaitChoice(plant, "glass-2");
+    Path model = plant.file("north/current/model.onnx");
+    assertThat(Footprint.of(model).macs()).isLessThanOrEqualTo(2_000_000);
+    assertThat(OnnxFile.read(model).architecture().classes()).isEqualTo(3);
   }
 
   /** Writes photos of bottles on a grey belt. They differ in size, place and shade. */

@@ -290,7 +290,11 @@ record ModelChoice(
         return "%s is the new common model. Your personal model answers until it is made again."
             .formatted(store.file(name));
       }
-      return "%s is now the common model of %s.".formatted(store.promote(name), name);
+      String promoted = "%s is now the common model of %s.".formatted(store.promote(name), name);
+      return store.current().equals(name)
+          ? promoted
+          : "%s It belongs to another series of runs, so your current model stays %s. To switch, run 'coppice model use %s'."
+              .formatted(promoted, store.current(), name);
     } catch (UserError | IOException e) {
       return "%s is stored, but is not your current model: %s"
           .formatted(store.file(name), UserError.sentence(e));

@@ -1,5 +1,7 @@
 package io.coppice.partner.models;
 
+import static java.util.function.Predicate.not;
+
 import io.coppice.agent.SharedDevice;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
@@ -9,6 +11,8 @@ import io.coppice.consent.DifferencingGuard;
 import io.coppice.consent.LocalDataSource;
 import io.coppice.consent.Notifier;
 import io.coppice.consent.PartnerHome;
+import io.coppice.data.DataKind;
+import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
@@ -212,6 +216,20 @@ public final class ModelCollector {
   private void test(RunView view, Dataset data, DifferencingGuard guard) {
     long version = this.data.version();
     TrainingPlan run = view.run();
+    List<String> added = newClasses(run, data);
+    if (!added.isEmpty()) {
+      say.warning(
+          "new-classes",
+          "The model of %s does not know %s. Ask the operator to add test photos of %s, and to run 'coppice run start --from last --data TEST-PHOTOS'.",
+          run.id(),
+          DataSpec.listed(added),
+          added.size() == 1 ? "that class" : "these classes");
+      Dataset labelled = data.labelled();
+      int unknown = labelled.where(i -> added.contains(labelled.className(i))).size();
+      if (unknown > run.dataSpec().leftOut() * labelled.size()) {
+        return; // the model cannot be scored on these data
+      }
+    }
     Dataset fitted =
         UserError.reading("Your new data do not fit " + run.id(), () -> run.preprocess(data));
     Dataset fresh = guard.used(data, false);
@@ -242,6 +260,17 @@ public final class ModelCollector {
           };
       comparisons.put(NEW_SAMPLES, new Comparison(run.id(), () -> tests.run(compare)));
     }
+  }
+
+  /**
+   * The classes of photos that a run lacks. A table's labels get advice from its schema instead.
+   */
+  private static List<String> newClasses(TrainingPlan run, Dataset data) {
+    if (data.kind() != DataKind.IMAGES || !data.hasClasses() || run.dataSpec().areNumbered()) {
+      return List.of();
+    }
+    List<String> known = run.dataSpec().classes();
+    return data.labelled().classNames().stream().filter(not(known::contains)).sorted().toList();
   }
 
   /**

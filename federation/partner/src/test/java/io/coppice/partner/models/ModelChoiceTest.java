@@ -370,6 +370,7 @@ class ModelChoiceTest {
   void onlyTheOwnerChangesTheSeries() throws IOException {
     offer(model("s1", 110));
     assertThat(offer(model("t1", 100))).isEqualTo("s1");
+    assertThat(told.getLast()).contains("current model stays s1", "'coppice model use t1'");
     assertThat(store().otherSeries()).singleElement().asString().contains("use t1");
     store().use("t1");
     assertThat(offer(model("s2", 100))).isEqualTo("t1");
