@@ -650,9 +650,7 @@ public final class Settings {
   public static final List<Setting<?>> ALL =
       STORED.stream()
           .filter(
-              setting ->
-                  !List.of(SHARE, KEEPS_LAYERS, NOISELESS_TRAINING, MAX_PARAMETER_BYTES)
-                      .contains(setting))
+              setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETER_BYTES).contains(setting))
           .toList();
 
   private Settings() {}
