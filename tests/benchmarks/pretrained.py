@@ -41,7 +41,7 @@ def deal(photos: pathlib.Path, directory: pathlib.Path) -> None:
             shutil.copy(file, folder)
 
 
-def milliseconds(*models: pathlib.Path) -> list[float]:
+def milliseconds(*models: bytes) -> list[float]:
     """The median CPU time per photo on one thread, from turns that alternate between the models."""
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads, options.log_severity_level = 1, 3
@@ -76,9 +76,8 @@ def measure(photos: pathlib.Path, network: pathlib.Path, options: str) -> None:
         megabytes, seconds = (spent() - before).max(0)
         trial.start(OURS, "audit", "verify", "trial").wait_for("is verified")
         trial.start(OURS, "model", "export", "trial", "--out", "small.onnx").finish()
-        small = shutil.copy(trial.directory / "small.onnx", trial.directory.parent / f"{trial.directory.name}.onnx")
-    full, quick = milliseconds(network, small)
-    small.unlink()
+        small = (trial.directory / "small.onnx").read_bytes()
+    full, quick = milliseconds(network.read_bytes(), small)
     print(f"{options}: accuracy {run.printed(ACCURACY)[-1][1][1]}, {megabytes:.1f} MB and {seconds:.0f} CPU seconds"
           f" of a partner, {quick:.2f} ms against {full:.2f}: {full / quick:.1f} times as quick", flush=True)
 
