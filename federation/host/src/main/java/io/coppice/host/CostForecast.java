@@ -6,7 +6,7 @@ import io.coppice.common.user.UserError;
 import io.coppice.protocol.Role;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.algorithm.solve.SolveRounds;
+import io.coppice.run.policy.SolveRounds;
 import io.coppice.run.settings.KnownNetwork;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.view.RunCosts;

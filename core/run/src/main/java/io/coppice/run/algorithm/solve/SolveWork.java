@@ -11,6 +11,7 @@ import io.coppice.run.RunModel;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.Values;
 import io.coppice.run.algorithm.SumAlgorithm;
+import io.coppice.run.policy.SolveRounds;
 import io.coppice.schemas.AbsenceReason;
 import java.util.Arrays;
 import java.util.Optional;

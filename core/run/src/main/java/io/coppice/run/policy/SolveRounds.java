@@ -1,4 +1,4 @@
-package io.coppice.run.algorithm.solve;
+package io.coppice.run.policy;
 
 import io.coppice.common.model.Weights;
 import io.coppice.engine.nn.LayerSpec;
@@ -12,16 +12,15 @@ import io.coppice.learning.solve.LinearDiscriminant;
 import io.coppice.learning.solve.Solver;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
-import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Removal;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * What each round of {@link Solve} computes. If the policy cuts, round 0 does that. A run may then
- * refit one layer per round, and its number of rounds says whether it does. The last round solves
- * the head.
+ * What the policy makes each round of the algorithm solve compute. If it cuts, round 0 does that. A
+ * run may then refit one layer per round, and its number of rounds says whether it does. The last
+ * round solves the head.
  */
 public final class SolveRounds {
 
@@ -45,11 +44,11 @@ public final class SolveRounds {
         : Scope.POINTWISE;
   }
 
-  static boolean cuts(TrainingRun run) {
+  public static boolean cuts(TrainingRun run) {
     return MaskPolicy.removes(run, Removal.SOLVED_CHANNELS);
   }
 
-  static int withoutRefit(TrainingRun run) {
+  public static int withoutRefit(TrainingRun run) {
     return cuts(run) ? 2 : 1;
   }
 
@@ -89,14 +88,14 @@ public final class SolveRounds {
   }
 
   /** The largest size that the network may have after its channels are pruned. */
-  NetworkSize limit() {
+  public NetworkSize limit() {
     return SizeLimit.of(run).isSet() ? SizeLimit.ofNetwork(run) : channels.defaultLimit();
   }
 
   /**
    * @param uncut the initial weights, which only the sums of a refit ask for
    */
-  Solver solver(int round, Supplier<Weights> uncut) {
+  public Solver solver(int round, Supplier<Weights> uncut) {
     if (round >= run.getRounds() - 1) {
       return new LinearDiscriminant(stack);
     }
@@ -106,7 +105,7 @@ public final class SolveRounds {
   }
 
   /** For the server's side, which computes no sums. */
-  Solver solver(int round) {
+  public Solver solver(int round) {
     return solver(round, null);
   }
 }
