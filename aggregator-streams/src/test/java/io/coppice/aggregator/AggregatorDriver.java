@@ -351,7 +351,8 @@ public final class AggregatorDriver implements AfterEachCallback, AutoCloseable 
   public static TrainingRun run(String runId) {
     TrainingRun.Builder run =
         Definitions.run(runId)
-            .setArchitecture(new Architecture("logistic", List.of(1, 2, 2), 2, null))
+            .setArchitecture(
+                new Architecture("logistic", List.of(1, 2, 2), 2, null, null, null, false))
             .setTraining(Definitions.training(4, 10, 0.1, 1.0))
             .setRounds(3)
             .setParticipation(new Participation(3, 2, DEADLINE, null))

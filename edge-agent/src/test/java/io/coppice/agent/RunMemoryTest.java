@@ -29,7 +29,8 @@ class RunMemoryTest {
   private static TrainingPlan conv2(double density, int batch) {
     TrainingRun.Builder run =
         Definitions.run("r")
-            .setArchitecture(new Architecture("conv2", List.of(1, 28, 28), 62, null));
+            .setArchitecture(
+                new Architecture("conv2", List.of(1, 28, 28), 62, null, null, null, false));
     run.getCost().setComputationSecondsPerWeight(List.of(1.0, 1.0, 1.0, 1.0));
     run.getTraining().setBatchSize(batch);
     run.getPruning().setPolicy(density < 1 ? "probe" : "none");

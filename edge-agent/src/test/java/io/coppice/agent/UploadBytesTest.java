@@ -138,7 +138,8 @@ class UploadBytesTest {
             .size();
     TrainingRun.Builder run =
         Definitions.run("demo-20261123-120000")
-            .setArchitecture(new Architecture(network, List.of(1, 28, 28), classes, null))
+            .setArchitecture(
+                new Architecture(network, List.of(1, 28, 28), classes, null, null, null, false))
             .setShardValues(65_536)
             .setCost(new CostCoefficients("test", 1.0, 1.0, Collections.nCopies(layers, 1.0), null))
             .setEncoding(new Encodings(delta, importance, TensorEncoding.FLOAT32, 0));

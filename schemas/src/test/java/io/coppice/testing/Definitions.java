@@ -46,7 +46,7 @@ public final class Definitions {
         .setRunId(id)
         .setCreatedAt(Instant.EPOCH)
         .setSeed(1)
-        .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 3, null))
+        .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 3, null, null, null, false))
         .setLoss(Loss.BCE_WITH_LOGITS)
         .setTraining(training(5, 20, 0.1, 0.5))
         .setRounds(10)

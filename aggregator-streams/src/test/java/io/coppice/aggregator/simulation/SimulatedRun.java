@@ -193,7 +193,7 @@ final class SimulatedRun {
   private static void makeTable(TrainingRun.Builder run) {
     Feature column = new Feature.Number("x", 0, 1, OptionalDouble.empty());
     run.setAlgorithm(TrainingPlan.TABLE_ALGORITHM)
-        .setArchitecture(new Architecture("tabular", List.of(1, 1, 1), 2, 4))
+        .setArchitecture(new Architecture("tabular", List.of(1, 1, 1), 2, 4, null, null, false))
         .setData(
             LogData.write(DataSpec.ofTable(Optional.of("y"), List.of("a", "b"), List.of(column))))
         .setCost(new CostCoefficients("test", 1.0, 1.0, List.of(1.0, 1.0, 1.0), null))

@@ -117,7 +117,8 @@ final class Workers {
             .setShardValues(150)
             .setTraining(Definitions.training(2, 10, 0.1, 1))
             .setParticipation(new Participation(random.nextInt(3, 5), 3, DEADLINE, null))
-            .setArchitecture(new Architecture("shallow", List.of(1, 3, 3), 3, null))
+            .setArchitecture(
+                new Architecture("shallow", List.of(1, 3, 3), 3, null, null, null, false))
             .setCost(new CostCoefficients("test", 1.0, 2.0, List.of(3.0, 4.0), null));
     run.getPruning().setReconfigureEvery(2);
     ServerOptimiser[] optimisers = ServerOptimiser.values();

@@ -221,7 +221,8 @@ public final class Lineage {
       Weights weights = ContinuedModel.weights(earlier, trained, run.definition());
       int classes = run.definition().getArchitecture().getClasses();
       checkArgument(
-          ContinuedModel.toLog(earlier, from, classes, _ -> weights).equals(claimed),
+          ContinuedModel.toLog(earlier, from, classes, run.hasDifferentialPrivacy(), _ -> weights)
+              .equals(claimed),
           "the network or its weights differ");
       return Optional.empty();
     } catch (Violation | UnreadableLogException gap) {

@@ -33,7 +33,7 @@ final class ExemptSettings {
       : runId createdAt seed rounds maxSize maxTraffic maxMacs shardValues checkpointEvery earlierError
       : algorithm=dpsgd|dpsgd-table|fedavg|fedavg-table|histograms|solve
       : loss=bce-with-logits|softmax-cross-entropy|squared-error
-      architecture: network inputShape classes width
+      architecture: network inputShape classes width widths givenWidths normalised
       training: localSteps batchSize learningRate learningRateDecay maxGradientNorm weightDecay
       training: serverLearningRate serverMomentum classWeights serverOptimiser=momentum|adam
       training: longSums=skip|skip-later

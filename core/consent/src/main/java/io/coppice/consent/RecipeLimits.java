@@ -224,7 +224,8 @@ final class RecipeLimits {
     }
     // Owners who accept LeNet-5 are not asked about smaller networks.
     Usual own =
-        Usual.oneOf(networks(), List.of("tiny", "medium").contains(network) ? "lenet5" : network);
+        Usual.oneOf(
+            networks(), List.of("slim", "tiny", "medium").contains(network) ? "lenet5" : network);
     return areImages ? own.or(general) : own;
   }
 

@@ -23,7 +23,7 @@ final class TimingRisks {
 
   private static final Set<String> NETWORKS_FOR_ROWS = Set.of("logistic", "shallow", "tabular");
   private static final Set<String> OTHER_NETWORKS =
-      Set.of("conv1d", "lenet5", "medium", "mlp", "tiny");
+      Set.of("conv1d", "lenet5", "medium", "mlp", "slim", "tiny");
 
   /**
    * The smallest non-zero input magnitude that is accepted. It is far above the subnormal range,

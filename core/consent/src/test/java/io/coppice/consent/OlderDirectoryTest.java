@@ -98,7 +98,8 @@ class OlderDirectoryTest {
     TrainingPlan run =
         TrainingPlan.of(
             Definitions.run("again")
-                .setArchitecture(new Architecture("mlp", stored.input(), 2, null))
+                .setArchitecture(
+                    new Architecture("mlp", stored.input(), 2, null, null, null, false))
                 .setData(LogData.write(stored.data()))
                 .build(),
             0);

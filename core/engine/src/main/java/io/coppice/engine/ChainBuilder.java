@@ -50,6 +50,7 @@ record ChainBuilder(
       case LayerSpec.Convolution spec -> Optional.of(inputForm(spec.rows(), spec.columns()));
       case LayerSpec.DepthwiseConvolution spec ->
           Optional.of(inputForm(spec.rows(), spec.columns()));
+      case LayerSpec.GroupedConvolution spec -> Optional.of(inputForm(spec.rows(), spec.columns()));
       case LayerSpec.Linear _, LayerSpec.Flatten _ -> Optional.of(Form.TIGHT);
       case LayerSpec.Branching spec ->
           spec.branches().stream().map(branch -> inputForm(branch, 0)).reduce(Form::with);
@@ -67,7 +68,7 @@ record ChainBuilder(
   }
 
   private static Form inputForm(Axis rows, Axis columns) {
-    return Form.padded(new Window(1, 1, rows, columns, false).margin());
+    return Form.padded(new Window(1, 1, rows, columns, 1).margin());
   }
 
   private LayerChain build(LayerStack stack, FeatureMaps in) {
@@ -116,8 +117,7 @@ record ChainBuilder(
   }
 
   private static boolean isConvolution(LayerSpec layer) {
-    return layer instanceof LayerSpec.Convolution
-        || layer instanceof LayerSpec.DepthwiseConvolution;
+    return layer instanceof LayerSpec.Weighted && !(layer instanceof LayerSpec.Linear);
   }
 
   private Layer layer(LayerSpec spec, FeatureMaps in, FeatureMaps out, List<LayerSpec> following) {
@@ -125,6 +125,8 @@ record ChainBuilder(
       case LayerSpec.Convolution own ->
           convolution(own, in, out, own.rows(), own.columns(), following);
       case LayerSpec.DepthwiseConvolution own ->
+          convolution(own, in, out, own.rows(), own.columns(), following);
+      case LayerSpec.GroupedConvolution own ->
           convolution(own, in, out, own.rows(), own.columns(), following);
       case LayerSpec.Linear own -> new LinearLayer(this, own, in, out);
       case LayerSpec.BatchNorm own ->
@@ -169,9 +171,9 @@ record ChainBuilder(
       Axis rows,
       Axis columns,
       List<LayerSpec> following) {
-    boolean depthwise = spec instanceof LayerSpec.DepthwiseConvolution;
-    Window window =
-        new Window(in.shape().channels(), out.shape().channels(), rows, columns, depthwise);
+    int inputs = in.shape().channels();
+    int groups = inputs / spec.weightShape(in.shape()).get(1);
+    Window window = new Window(inputs, out.shape().channels(), rows, columns, groups);
     return new ConvolutionLayer(this, spec, in, out, window, gradientDensity(following));
   }
 

@@ -3,7 +3,7 @@ package io.coppice.engine;
 import io.coppice.engine.nn.LayerSpec;
 
 /**
- * A convolution layer. Depthwise convolutions always use the sparse kernels, because the dense ones
+ * A convolution layer. Grouped convolutions always use the sparse kernels, because the dense ones
  * would mostly multiply by zero.
  */
 final class ConvolutionLayer extends WeightedLayer {
@@ -29,7 +29,7 @@ final class ConvolutionLayer extends WeightedLayer {
 
   @Override
   boolean isSparse(KernelPolicy policy, double density) {
-    return window.depthwise() || policy.isSparse(density);
+    return window.isGrouped() || policy.isSparse(density);
   }
 
   /**

@@ -14,7 +14,7 @@ import io.coppice.engine.nn.LayerStack;
  */
 public record KernelPolicy(double crossover, Nd4jUse nd4j) {
 
-  /** Which layers may use ND4J. Depthwise convolutions never do. */
+  /** Which layers may use ND4J. Grouped convolutions never do. */
   public enum Nd4jUse {
     NONE,
     WHERE_FASTER,
@@ -99,6 +99,6 @@ public record KernelPolicy(double crossover, Nd4jUse nd4j) {
           case WHERE_FASTER -> isWide && density > ND4J_CROSSOVER;
           case ALL -> !isSparse(density);
         };
-    return isWanted && !window.depthwise() && Nd4jSupport.isUsable();
+    return isWanted && !window.isGrouped() && Nd4jSupport.isUsable();
   }
 }

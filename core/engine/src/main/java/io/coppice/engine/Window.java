@@ -6,13 +6,18 @@ import io.coppice.engine.nn.Axis;
  * The geometry of a convolution: its input and output channels, and how the kernel slides along
  * rows and columns. Methods identify a weight by its row-major index.
  *
- * @param depthwise whether output channel c only sees input channel c
+ * @param groups an output channel only sees the inputs of its own group; 1 if it sees all
  */
-record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwise) {
+record Window(int inputs, int outputs, Axis rows, Axis columns, int groups) {
 
   static Window pointwise(int inputs, int outputs) {
     Axis pixel = new Axis(1, 1, 0);
-    return new Window(inputs, outputs, pixel, pixel, false);
+    return new Window(inputs, outputs, pixel, pixel, 1);
+  }
+
+  /** Whether there are several groups, as in a depthwise convolution. */
+  boolean isGrouped() {
+    return groups > 1;
   }
 
   /** The number of positions in the kernel: its height times its width. */
@@ -22,7 +27,7 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
 
   /** The number of weights per output channel. */
   int weightsAnOutput() {
-    return (depthwise ? 1 : inputs) * pixels();
+    return inputs / groups * pixels();
   }
 
   /** Number of weights, {@code [outputs][inputs][rows][columns]}. */
@@ -35,7 +40,9 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
   }
 
   int input(int weight) {
-    return depthwise ? output(weight) : weight / pixels() % inputs;
+    int seen = inputs / groups;
+    int inGroup = weight / pixels() % seen;
+    return isGrouped() ? output(weight) / (outputs / groups) * seen + inGroup : inGroup;
   }
 
   /** The input row that a weight reads, relative to the window's first row, with dilation. */
@@ -54,10 +61,10 @@ record Window(int inputs, int outputs, Axis rows, Axis columns, boolean depthwis
 
   /**
    * Whether the patch method applies. It needs each kernel row to cover a contiguous range of a
-   * channels-last input, which rules out dilated and depthwise convolutions.
+   * channels-last input, which rules out dilated and grouped convolutions.
    */
   boolean seesPatches() {
-    return !depthwise && rows.dilation() == 1 && columns.dilation() == 1;
+    return !isGrouped() && rows.dilation() == 1 && columns.dilation() == 1;
   }
 
   /** Margin around the input that the forward pass needs. */

@@ -220,6 +220,22 @@ class NetworkTest {
                     List.of()),
                 new LayerSpec.DepthwiseConvolution(
                     "dw2", new Axis(3, 2, 1), new Axis(3, 2, 1), false, KaimingUniform.DEFAULT),
+                new LayerSpec.GroupedConvolution(
+                    "twice",
+                    6 * (filters + 1),
+                    filters + 1,
+                    new Axis(3, 1, 1),
+                    new Axis(3, 1, 1),
+                    true,
+                    KaimingUniform.DEFAULT),
+                new LayerSpec.GroupedConvolution(
+                    "thirds",
+                    6,
+                    3,
+                    new Axis(3, stride, 1),
+                    new Axis(1, 1, 0),
+                    false,
+                    KaimingUniform.DEFAULT),
                 new LayerSpec.GlobalAveragePool(),
                 new LayerSpec.Flatten(),
                 new LayerSpec.Linear("fc", 4, KaimingUniform.DEFAULT)));

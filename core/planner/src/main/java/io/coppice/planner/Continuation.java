@@ -276,7 +276,8 @@ public final class Continuation {
     Set<Setting<?>> dropped = dropped(draft, run);
     // Apart from the model's settings, inherit only non-default values. Defaults are derived again
     // because, for example, a learning rate decay for 150 rounds does not suit 20.
-    Settings.ALL.stream()
+    Settings.STORED.stream()
+        .filter(setting -> setting.isIn("model") || Settings.ALL.contains(setting))
         .filter(setting -> !dropped.contains(setting))
         .filter(setting -> setting.isIn("model") || Defaults.isChanged(setting, run))
         .forEach(setting -> draft.inherit(setting, run));
@@ -320,6 +321,7 @@ public final class Continuation {
       Settings.ALL.stream()
           .filter(setting -> setting.isIn("training") && !setting.equals(CLASS_WEIGHTS))
           .forEach(dropped::add);
+      dropped.add(Settings.NORMALISED);
       dropped.addAll(List.of(RANGE, PARTNER_PATIENCE, PARTNER_QUORUM, BITS, EVALUATION_PATIENCE));
       if (NoiseDefaults.areIn(run)) {
         dropped.add(ALGORITHM);
@@ -428,7 +430,11 @@ public final class Continuation {
     draft.choose(CLASSES, outputs, "those of the earlier run, and any new ones");
     ModelDefinition network =
         ContinuedModel.toLog(
-            earlier, previous.link(), outputs, layout -> Weights.zeros(Mask.empty(layout)));
+            earlier,
+            previous.link(),
+            outputs,
+            draft.hasDifferentialPrivacy(),
+            layout -> Weights.zeros(Mask.empty(layout)));
     network.getTensors().forEach(tensor -> tensor.setPruned(0)); // its empty mask is a placeholder
     draft.startFrom(network);
     if (TableDefaults.continues(draft)) {

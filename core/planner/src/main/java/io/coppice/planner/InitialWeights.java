@@ -6,6 +6,7 @@ import io.coppice.common.model.Weights;
 import io.coppice.schemas.ModelDefinition;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
+import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 /** What is known about the weights that a run starts from. Pruning harms trained ones far more. */
@@ -63,6 +64,55 @@ enum InitialWeights {
     return layout.tensors().stream().allMatch(t -> !isScale(t, layout) || isConstant(t, values))
         && layout.prunable().stream()
             .allMatch(weight -> looksRandom(weight, values) && !hasLongTails(weight, values));
+  }
+
+  /**
+   * Whether each layer proves that it was never trained, so that its weights may be drawn again.
+   * That needs more evidence than {@link #areRandom}, because a short training changes them little.
+   */
+  static boolean areFresh(Weights model) {
+    if (model.mask().density() < 1 || !areRandom(model)) {
+      return false;
+    }
+    List<ParameterTensor> tensors = model.layout().tensors();
+    float[] values = model.values();
+    return model.layout().prunable().stream()
+        .allMatch(
+            weight ->
+                fillsUniformRange(weight, values)
+                    // The next bias is the layer's own, or the shift of its normalisation.
+                    || tensors.stream()
+                        .skip(tensors.indexOf(weight) + 1L)
+                        .takeWhile(tensor -> !tensor.prunable())
+                        .anyMatch(
+                            tensor ->
+                                tensor.role() == ParameterTensor.Role.BIAS
+                                    && isUntouched(tensor, values)));
+  }
+
+  /** One value is always constant, so it proves something only if it is 0. */
+  private static boolean isUntouched(ParameterTensor bias, float[] values) {
+    return isConstant(bias, values) && (bias.size() > 1 || values[bias.offset()] == 0);
+  }
+
+  /**
+   * Whether the weights reach the bound of a usual uniform initialisation, and none exceeds it. The
+   * first steps of any training push some of them over it.
+   */
+  private static boolean fillsUniformRange(ParameterTensor weight, float[] values) {
+    double inputs = (double) weight.size() / weight.shape().getFirst();
+    double outputs = (double) weight.size() / weight.shape().get(1);
+    double largest =
+        IntStream.range(weight.offset(), weight.end())
+            .mapToDouble(i -> Math.abs(values[i]))
+            .max()
+            .orElse(0);
+    // Chance leaves a wider gap with a probability of exp(-15). A folded normalisation adds 5e-6.
+    double gap = 15.0 / weight.size() + 1e-5;
+    // The squared bounds of PyTorch, LeCun, He and Glorot.
+    return DoubleStream.of(1 / inputs, 3 / inputs, 6 / inputs, 6 / outputs, 6 / (inputs + outputs))
+        .map(square -> largest / Math.sqrt(square))
+        .anyMatch(share -> share <= 1 + 1e-6 && share >= 1 - gap);
   }
 
   /** Whether the kurtosis exceeds that of a normal distribution by far more than chance. */

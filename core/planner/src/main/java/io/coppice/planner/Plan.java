@@ -27,7 +27,7 @@ import java.util.function.Supplier;
  *     {@code definition} is provisional: plan again with the histograms in the {@link Facts}
  * @param reasons an explanation for each setting that has a value
  * @param diagnostics notes and warnings for the user
- * @param pruningHint says what a size would save, or what a pretrained network loses to fit one
+ * @param pruningHint says what a size would save, or what the network loses to fit one
  * @param imported reads the initial weights of an imported network
  */
 public record Plan(

@@ -136,7 +136,11 @@ final class PolicyChoice {
         "The network is not pruned. With %s--density %s%s, a partner would save about %d %% of its traffic, but may lose accuracy.%s"
             .formatted(
                 // Unless it is named, a density replaces this network by a larger one.
-                draft.chosen(NETWORK).equals(Optional.of(Architecture.TINY)) ? "--model tiny " : "",
+                draft
+                    .chosen(NETWORK)
+                    .filter(name -> NETWORK.is(run, name) && ImageDefaults.NAMES.contains(name))
+                    .map("--model %s "::formatted)
+                    .orElse(""),
                 MILD_DENSITY,
                 run.getRounds() < pruned.getRounds()
                     ? " and " + Figures.count(pruned.getRounds(), "round")

@@ -19,6 +19,7 @@ import static io.coppice.run.settings.Settings.TRUSTED_KEYS;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
+import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.run.Algorithm;
 import io.coppice.run.Choice;
 import io.coppice.run.ImportedNetwork;
@@ -210,6 +211,12 @@ final class RunDraft {
   void replaceWeights(Weights others) {
     model.orElseThrow().setTensors(ImportedNetwork.toLog(others).getTensors());
     weights = Optional.of(others);
+  }
+
+  /** Replaces the network of the file by another one, with its own weights. */
+  void replaceNetwork(OnnxNetwork network, Weights initial) {
+    startFrom(ImportedNetwork.toLog(network, initial));
+    weights = Optional.of(initial);
   }
 
   /** Sets the default preprocessing. The user's {@code data.*} settings override parts of it. */

@@ -34,8 +34,9 @@ public final class RunPlanner {
           CoalitionDefaults::chooseQuorum,
           TableDefaults::choose,
           TrainingDefaults::choose,
-          TrainingDefaults::chooseTiny,
+          ImageDefaults::choose,
           TrainingDefaults::chooseLongRounds,
+          Narrowing::choose,
           NetworkFile::checkInitialisation,
           SizeLimitDefaults::choose,
           PolicyChoice::choose,
@@ -86,6 +87,7 @@ public final class RunPlanner {
     PruningWarnings.aboutFrozenTensors(run).ifPresent(draft::tell);
     PruningWarnings.aboutOldOperatorSet(run).ifPresent(draft::tell);
     NoiseChoice.checkCountedPeople(draft, run, given.has(EPSILON));
+    ImageDefaults.aboutLargeNetwork(draft, run).ifPresent(draft::tell);
     NetworkFile.aboutZeros(draft, run).ifPresent(draft::tell);
     TableDefaults.leftRecipe(draft).ifPresent(draft::tell);
     PruningWarnings.unusedSettings(draft, run).forEach(draft::tell);
@@ -106,7 +108,9 @@ public final class RunPlanner {
             : draft.statistics().map(first -> new DefinitionBuilder(first).build()),
         Settings.ALL.stream().flatMap(setting -> draft.reason(setting, run).stream()).toList(),
         draft.diagnostics(),
-        CutDefaults.describe(draft, run).or(() -> PolicyChoice.hint(draft, run)),
+        CutDefaults.describe(draft, run)
+            .or(() -> Narrowing.describe(draft, run))
+            .or(() -> PolicyChoice.hint(draft, run)),
         draft::weights);
   }
 

@@ -75,9 +75,9 @@ public final class SettingsText {
                 Figures.count(agents, "agent"),
                 agents == 1 ? "trains" : "train",
                 own.getArchitecture().getNetwork(),
-                own.getArchitecture().getWidth() != null
-                    ? own.getArchitecture().getWidth() + " neurons per layer"
-                    : Figures.count(run.layout().size(), "parameter"),
+                Settings.neuronsPerLayer(own)
+                    .map(width -> width + " neurons per layer")
+                    .orElseGet(() -> Figures.count(run.layout().size(), "parameter")),
                 own.getEvaluation().getPatience() > 0 ? "up to " : "",
                 Figures.count(own.getRounds(), "round"),
                 task),

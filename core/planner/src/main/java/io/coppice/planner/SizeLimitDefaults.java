@@ -21,7 +21,6 @@ import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.policy.MaskPolicy.Smallest;
-import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.DataSettings;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Loss;
@@ -32,9 +31,9 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Makes the model fit a {@link SizeLimit}, the limits on its file size and multiplications. A new
- * model for a table gets narrower hidden layers. Any other network that is too large must lose
- * whole neurons or channels.
+ * Makes the model fit a {@link SizeLimit}, the limits on its file size and multiplications. A
+ * network that is still too large after the {@link Narrowing} must lose whole neurons or channels
+ * while it trains.
  */
 final class SizeLimitDefaults {
 
@@ -48,14 +47,12 @@ final class SizeLimitDefaults {
     TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
     try {
       Architecture network = TrainingPlan.architecture(run);
-      if (run.getMaxSize() != null && !fitsByWidth(draft, run)) {
+      if (run.getMaxSize() != null && !Narrowing.fitsByWidth(draft, run)) {
         long room = Math.max(0, run.getMaxSize() - overhead(run, network));
         run.getPruning().setMaxParameterBytes(room);
         draft.choose(MAX_PARAMETER_BYTES, room, "the rest of the file is not weights");
       }
-      if (fitsByWidth(draft, run)) {
-        chooseWidth(draft, run, network);
-      }
+
     } catch (IllegalArgumentException _) {
       // The network's layers are unknown, or do not fit the data. Validation reports that later.
     }
@@ -67,7 +64,7 @@ final class SizeLimitDefaults {
    * @param run a definition that is filled in up to the policy
    */
   static boolean needsCut(RunDraft draft, TrainingRun run) {
-    if (!SizeLimit.of(run).isSet() || fitsByWidth(draft, run)) {
+    if (!SizeLimit.of(run).isSet() || Narrowing.fitsByWidth(draft, run)) {
       return false;
     }
     Architecture network = TrainingPlan.architecture(run);
@@ -94,23 +91,6 @@ final class SizeLimitDefaults {
   /** The bytes of a model's file that are not weights, so that pruning cannot save them. */
   private static long overhead(TrainingRun run, Architecture network) {
     return Footprint.of(run, network).bytes() - NetworkSize.of(network.stack()).bytes();
-  }
-
-  private static boolean fitsByWidth(RunDraft draft, TrainingRun run) {
-    return run.getModel() == null && Settings.hasWidth(run) && !draft.cutsUnits();
-  }
-
-  private static void chooseWidth(RunDraft draft, TrainingRun run, Architecture network) {
-    int width =
-        draft
-            .chosen(WIDTH)
-            .orElse(
-                Settings.isTabular(run) ? Architecture.TABULAR_WIDTH : Architecture.SHALLOW_WIDTH);
-    int narrowest = Math.max(Settings.MIN_WIDTH, UnitPruning.minFeatures(network.classes()));
-    while (width > narrowest
-        && !SizeLimit.of(run).holds(Footprint.of(run, network.withHiddenWidth(width)))) {
-      draft.choose(WIDTH, --width, "no wider network fits the size limit");
-    }
   }
 
   /**
@@ -182,13 +162,13 @@ final class SizeLimitDefaults {
 
   private static String remedy(
       RunDraft draft, TrainingRun run, String policy, boolean promisesSize) {
-    if (!promisesSize && !fitsByWidth(draft, run) && draft.given().has(POLICY)) {
+    if (!promisesSize && !Narrowing.fitsByWidth(draft, run) && draft.given().has(POLICY)) {
       return " Policy %s cannot promise a size, so leave --pruning out.".formatted(policy);
     }
     if (draft.solves() && draft.given().has(POLICY) && !MaskPolicy.cutsAllChannels(policy)) {
       return " Without --pruning, it can be smaller.";
     }
-    if (fitsByWidth(draft, run) && draft.given().has(WIDTH)) {
+    if (Narrowing.fitsByWidth(draft, run) && draft.given().has(WIDTH)) {
       return " A narrower network may fit, so leave model.width out.";
     }
     if (draft.continues()) {

@@ -2,15 +2,11 @@ package io.coppice.planner;
 
 import static io.coppice.run.settings.Settings.AGENTS;
 import static io.coppice.run.settings.Settings.BATCH;
-import static io.coppice.run.settings.Settings.CLASSES;
 import static io.coppice.run.settings.Settings.DEFAULT_AGENTS;
-import static io.coppice.run.settings.Settings.DENSITY;
 import static io.coppice.run.settings.Settings.EVALUATION_PATIENCE;
 import static io.coppice.run.settings.Settings.FILE;
 import static io.coppice.run.settings.Settings.LOCAL_STEPS;
-import static io.coppice.run.settings.Settings.MAX_DENSITY;
 import static io.coppice.run.settings.Settings.NETWORK;
-import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.ROUNDS;
 import static io.coppice.run.settings.Settings.WEIGHT_DECAY;
 import static io.coppice.run.settings.Settings.WIDTH;
@@ -22,16 +18,12 @@ import io.coppice.data.Moments;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.training.WeightDecay;
 import io.coppice.protocol.RunDefinition;
-import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.SizeLimit;
-import io.coppice.run.TrainingPlan;
 import io.coppice.run.policy.MaskPolicy;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.EvaluationMode;
 import io.coppice.schemas.TensorDefinition;
 import io.coppice.schemas.TrainingRun;
-import java.util.Collections;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
@@ -59,9 +51,6 @@ public final class TrainingDefaults {
   private static final int SHORT_RUN = 30;
   static final int DEFAULT_ROUNDS = 50;
   private static final double LARGEST_DECAY = 0.03;
-
-  /** The longest side, in pixels, of images that suit the tiny network. */
-  private static final int SMALL_IMAGE = 32;
 
   /**
    * The steps of a whole run with long rounds: about as many as in 150 rounds of five. With 2,000,
@@ -169,54 +158,6 @@ public final class TrainingDefaults {
                   : WeightDecay.ofClasses(data.classes()));
       draft.choose(
           WEIGHT_DECAY, Moments.rounded(decay, 2), String.format("%,d rows in all", samples));
-    }
-  }
-
-  /**
-   * Replaces the default LeNet-5 by the network {@code tiny} if the images are small, or the model
-   * must fit a device's limits.
-   *
-   * <p>A LeNet-5 that meets all limits is kept if the user asks for pruning, or for differential
-   * privacy, with which {@code tiny} is untested. The bundled demo also keeps it by default, to
-   * have something to prune.
-   */
-  static void chooseTiny(RunDraft draft) {
-    Overrides given = draft.given();
-    Purpose purpose = draft.facts().purpose();
-    if (draft.continues()
-        || given.has(NETWORK)
-        || !given.trainsNetwork()
-        || purpose == Purpose.COMPARISON) {
-      return;
-    }
-    TrainingRun run = new DefinitionBuilder(draft).before(CLASSES);
-    if (run.getModel() != null || !NETWORK.is(run, "lenet5")) {
-      return;
-    }
-    boolean asksForPruning =
-        !given.get(POLICY).stream().allMatch(RunDefinition.NO_PRUNING::equals)
-            || given.get(DENSITY).or(() -> given.get(MAX_DENSITY)).isPresent();
-    if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsSizeLimit(draft)) {
-      return;
-    }
-    boolean showsPruning = purpose.hasBundledData() && !draft.isPrivate();
-    boolean suits =
-        draft.facts().data().isPresent()
-            && Collections.max(run.getArchitecture().getInputShape()) <= SMALL_IMAGE;
-    if (SizeLimit.of(run).isSet() || (suits && !showsPruning)) {
-      draft.choose(NETWORK, Architecture.TINY, "it learns small images with few weights");
-    }
-  }
-
-  private static boolean fitsSizeLimit(RunDraft draft) {
-    if (!SizeLimit.of(new DefinitionBuilder(draft).before(FILE)).isSet()) {
-      return true;
-    }
-    TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
-    try {
-      return SizeLimit.of(run).holds(Footprint.of(run, TrainingPlan.architecture(run)));
-    } catch (IllegalArgumentException _) {
-      return false; // the images are too small for the network
     }
   }
 

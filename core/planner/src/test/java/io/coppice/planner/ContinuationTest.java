@@ -10,6 +10,7 @@ import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
 import io.coppice.run.RunModel;
@@ -67,7 +68,12 @@ class ContinuationTest {
     TrainingRun next = Plans.define(draft(settings), Plans.after(run, mask, List.of(classes)));
     weights = ContinuedModel.weights(run, new RunModel(0, null, weights.under(mask)), next);
     next.setModel(
-        ContinuedModel.toLog(run, FROM, next.getArchitecture().getClasses(), _ -> weights));
+        ContinuedModel.toLog(
+            run,
+            FROM,
+            next.getArchitecture().getClasses(),
+            RunDefinition.hasDifferentialPrivacy(next),
+            _ -> weights));
     assertThat(DefinitionValidator.fault(next)).isEmpty();
     run = TrainingPlan.of(next, 0);
     mask = MaskPolicy.named(next.getPruning().getPolicy()).initialMask(run, weights);

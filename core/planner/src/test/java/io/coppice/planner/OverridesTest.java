@@ -289,7 +289,8 @@ class OverridesTest {
         run("model: {file: cnn1d_sensor.onnx}\nrounds: 3", NETWORKS.resolve("run.yaml"));
     assertThat(DefinitionValidator.problems(run)).isEmpty();
     assertThat(run.getArchitecture())
-        .isEqualTo(new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4, null));
+        .isEqualTo(
+            new Architecture("cnn1d_sensor", List.of(6, 1, 100), 4, null, null, null, false));
     TrainingPlan definition = TrainingPlan.of(run, 0);
     assertThat(definition.layout()).isEqualTo(definition.architecture().layout());
     assertThat(definition.layout().size()).isEqualTo(9236);

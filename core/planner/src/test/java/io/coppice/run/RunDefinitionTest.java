@@ -145,7 +145,8 @@ class RunDefinitionTest {
   void rejectsUnknownNetworks() {
     TrainingRun unknown =
         TestRecords.definition()
-            .setArchitecture(new Architecture("resnet", List.of(1, 4, 4), 3, null))
+            .setArchitecture(
+                new Architecture("resnet", List.of(1, 4, 4), 3, null, null, null, false))
             .build();
     assertThatThrownBy(() -> TrainingPlan.of(unknown, 0))
         .isInstanceOf(IllegalArgumentException.class)

@@ -11,6 +11,7 @@ public enum Obstacle {
   INPUT_OR_OUTPUT("they are tied to the network's input or output"),
   GROUP_NORM("a group normalisation needs all of them"),
   LAYER_NORM("a layer normalisation needs all of them"),
+  GROUPED_CONVOLUTION("a grouped convolution makes or reads them"),
   SCALING("each is scaled by a constant of its own"),
   REARRANGEMENT(
       "Coppice cannot follow them through a reshape, or through a layer with transposed axes"),
@@ -18,7 +19,7 @@ public enum Obstacle {
   POINTWISE(
       "the policy surgeon needs 16 to 1,024 channels, and a 1 x 1 convolution as their only reader"),
   PRETRAINED(
-      "a pretrained layer needs at least 16 channels, and each layer that reads them may have at most 1,024 inputs");
+      "a pretrained layer needs at least 16 channels, and each layer that reads them may have at most 1,024 inputs, and must come after all grouped convolutions");
 
   private static final int NAMED_LAYERS = 12;
 

@@ -36,8 +36,8 @@ public record Units(
    * A layer with weights.
    *
    * @param made the unit of every row of its weight
-   * @param read the unit of every column; empty for a depthwise convolution, whose kernels belong
-   *     to the units that they make
+   * @param read the unit of every column; empty for a depthwise or grouped convolution, whose
+   *     kernels belong to the units that they make
    * @param kernel number of weights for each row and column
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -151,7 +151,12 @@ public record Units(
 
   /** Adds units, so that every layer has at least one, and every group whole blocks of channels. */
   BitSet filled(BitSet needed) {
-    BitSet filled = inBlocks(needed);
+    return inEachLayer(inBlocks(needed));
+  }
+
+  /** Adds units, so that every layer has at least one. */
+  BitSet inEachLayer(BitSet needed) {
+    BitSet filled = (BitSet) needed.clone();
     for (Layer layer : layers) {
       if (Arrays.stream(layer.made).noneMatch(filled::get)) {
         filled.set(layer.made[0]);
@@ -175,19 +180,14 @@ public record Units(
 
   /** The network with only these units, at least one of every group. */
   LayerStack only(BitSet kept, LayerStack full) {
-    return new LayerStack(full.input(), only(kept, full.layers()));
-  }
-
-  private List<LayerSpec> only(BitSet kept, List<LayerSpec> specs) {
-    return specs.stream().map(spec -> only(kept, spec)).toList();
+    return full.replaced(spec -> List.of(only(kept, spec)));
   }
 
   private LayerSpec only(BitSet kept, LayerSpec spec) {
     return switch (spec) {
       case LayerSpec.Convolution own -> own.withOutputs(rows(kept, own.name()));
       case LayerSpec.Linear own -> own.withOutputs(rows(kept, own.name()));
-      case LayerSpec.Branching own ->
-          own.withBranches(own.branches().stream().map(branch -> only(kept, branch)).toList());
+
       default -> spec;
     };
   }
@@ -347,6 +347,12 @@ public record Units(
             weights(own.name(), value, own.outputs(), 1, false, own.prunable());
         case LayerSpec.DepthwiseConvolution own ->
             depthwise(own.name(), value, own.rows().size() * own.columns().size());
+        case LayerSpec.GroupedConvolution own -> {
+          int[] made = weights(own.name(), new int[0], own.outputs(), own.fanIn(in), true, true);
+          fix(value, Obstacle.GROUPED_CONVOLUTION);
+          fix(made, Obstacle.GROUPED_CONVOLUTION);
+          yield made;
+        }
         case LayerSpec.BatchNorm own -> {
           rows.put(own.name(), value);
           yield value;

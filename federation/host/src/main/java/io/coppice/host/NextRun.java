@@ -13,6 +13,7 @@ import io.coppice.learning.training.Evaluator;
 import io.coppice.learning.training.NumberMetrics;
 import io.coppice.planner.Continuation;
 import io.coppice.planner.Facts;
+import io.coppice.protocol.RunDefinition;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.protocol.log.RunCatalogue;
@@ -253,7 +254,12 @@ final class NextRun {
       throw facts(List.of()).misfit(e);
     }
     run.setModel(
-        ContinuedModel.toLog(earlier, link, run.getArchitecture().getClasses(), _ -> weights));
+        ContinuedModel.toLog(
+            earlier,
+            link,
+            run.getArchitecture().getClasses(),
+            RunDefinition.hasDifferentialPrivacy(run),
+            _ -> weights));
     TrainingPlan next = TrainingPlan.of(run, 0);
     // Errors are means over the partners, and depend on the classes.
     if (next.holdsOut()

@@ -281,7 +281,7 @@ class PlantedModelsTest extends CoalitionStory {
     if (added != 0) {
       forged.add(id);
     }
-    run.setModel(ContinuedModel.toLog(earlier, lastRound(earlier), 2, _ -> values));
+    run.setModel(ContinuedModel.toLog(earlier, lastRound(earlier), 2, false, _ -> values));
     return run;
   }
 

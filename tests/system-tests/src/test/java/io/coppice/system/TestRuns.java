@@ -35,7 +35,8 @@ final class TestRuns {
         Definitions.run(id)
             .setSeed(7)
             .setArchitecture(
-                new io.coppice.schemas.Architecture(LENET5.network(), List.of(1, 28, 28), 10, null))
+                new io.coppice.schemas.Architecture(
+                    LENET5.network(), List.of(1, 28, 28), 10, null, null, null, false))
             .setLoss(Loss.SOFTMAX_CROSS_ENTROPY)
             .setTraining(Definitions.training(LOCAL_STEPS, BATCH, 0.1, 0.99))
             .setRounds(rounds)
@@ -79,7 +80,9 @@ final class TestRuns {
         CostModels.named(
             "paper", architecture.layout(), architecture.outputPositions(), LOCAL_STEPS);
     return prunefl(id, rounds, participation)
-        .setArchitecture(new io.coppice.schemas.Architecture(network, List.of(1, 28, 28), 10, null))
+        .setArchitecture(
+            new io.coppice.schemas.Architecture(
+                network, List.of(1, 28, 28), 10, null, null, null, false))
         .setCost(cost(cost))
         .setEncoding(
             new Encodings(

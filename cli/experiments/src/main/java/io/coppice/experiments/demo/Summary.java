@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.learning.export.TrainedModel;
+import io.coppice.run.settings.Settings;
 import io.coppice.run.view.MaskSize;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.PruningSavings;
@@ -143,11 +144,11 @@ record Summary(
   }
 
   private static void print(RunView view, MaskSize mask, PrintWriter out) {
-    Integer width = view.run().definition().getArchitecture().getWidth();
-    if (width != null && mask.density() == 1) {
+    Optional<Integer> width = Settings.neuronsPerLayer(view.run().definition());
+    if (width.isPresent() && mask.density() == 1) {
       out.printf(
           "The network has %d neurons per layer, and %s parameters.%n",
-          width, count(mask.activeParameters()));
+          width.get(), count(mask.activeParameters()));
       return;
     }
     out.printf(

@@ -15,7 +15,13 @@ import java.util.List;
  */
 public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
 
-  /** The network for small images that are learned from scratch. */
+  /** The family for small images that are learned from scratch. */
+  public static final String SLIM = "slim";
+
+  /** The default number of channels in the last convolution of {@link #SLIM}. */
+  public static final int SLIM_WIDTH = 28;
+
+  /** A network for small images that needs few multiplications, because it has a stride. */
   public static final String TINY = "tiny";
 
   /** The next larger network for small images. */
@@ -93,14 +99,15 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
 
   /**
    * Returns this {@link #TABULAR} or {@link #SHALLOW} network with another number of neurons in
-   * each hidden layer.
+   * each hidden layer, or this {@link #SLIM} one with another width.
    *
    * @throws IllegalArgumentException if this is another network, or would become too large
    */
   public Architecture withHiddenWidth(int neurons) {
     checkArgument(
-        network.equals(TABULAR) || network.equals(SHALLOW),
-        "Only the networks %s and %s have a width, but this is %s.",
+        List.of(SLIM, TABULAR, SHALLOW).contains(network),
+        "Only the networks %s, %s and %s have a width, but this is %s.",
+        SLIM,
         TABULAR,
         SHALLOW,
         network);
@@ -110,9 +117,11 @@ public record Architecture(String network, LayerStack stack, ByteBuffer onnx) {
         network,
         neurons);
     List<LayerSpec> layers =
-        network.equals(TABULAR)
-            ? Networks.tabular(neurons, classes())
-            : Networks.shallow(neurons, classes());
+        switch (network) {
+          case SLIM -> Networks.slim(neurons, stack.input(), classes());
+          case TABULAR -> Networks.tabular(neurons, classes());
+          default -> Networks.shallow(neurons, classes());
+        };
     return new Architecture(network, new LayerStack(stack.input(), layers), null);
   }
 

@@ -15,6 +15,9 @@ public record KaimingUniform(double slopeSquared, Fan fan) implements Initialisa
   /** PyTorch's default for a layer: a = sqrt(5) with the fan-in, so b = 1/sqrt(fan in). */
   public static final KaimingUniform DEFAULT = new KaimingUniform(5, Fan.IN);
 
+  /** LeCun initialisation, which has half the variance of He's. */
+  public static final KaimingUniform LECUN = new KaimingUniform(1, Fan.IN);
+
   @Override
   public DoubleSupplier weights(int fanIn, int fanOut, SplitMix64 random) {
     return uniform(Math.sqrt(6 / ((1 + slopeSquared) * fan.of(fanIn, fanOut))), random);

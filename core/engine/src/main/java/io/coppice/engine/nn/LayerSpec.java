@@ -54,6 +54,26 @@ public sealed interface LayerSpec {
     /** Whether every output channel or feature has a bias. */
     boolean bias();
 
+    /** Returns a copy with or without a bias, and with other initial weights. */
+    default Weighted with(boolean hasBias, Initialisation weights) {
+      return switch (this) {
+        case Linear own -> new Linear(name(), own.outputs, hasBias, weights);
+        case Convolution own ->
+            new Convolution(
+                name(), own.outputs, own.rows, own.columns, hasBias, own.prunable, weights);
+        case DepthwiseConvolution own ->
+            new DepthwiseConvolution(name(), own.rows, own.columns, hasBias, weights);
+        case GroupedConvolution own ->
+            new GroupedConvolution(
+                name(), own.outputs, own.groups, own.rows, own.columns, hasBias, weights);
+      };
+    }
+
+    /** Returns a copy with or without a bias. */
+    default Weighted withBias(boolean hasBias) {
+      return with(hasBias, initialisation());
+    }
+
     @Override
     default boolean prunable() {
       return true;
@@ -188,6 +208,49 @@ public sealed interface LayerSpec {
     @Override
     public List<Integer> weightShape(Shape input) {
       return List.of(input.channels(), 1, rows.size(), columns.size());
+    }
+  }
+
+  /**
+   * A convolution whose channels form groups: an output only sees the inputs of its own group.
+   * Prunable.
+   *
+   * @param groups divides the numbers of inputs and outputs
+   */
+  record GroupedConvolution(
+      String name,
+      int outputs,
+      int groups,
+      Axis rows,
+      Axis columns,
+      boolean bias,
+      Initialisation initialisation)
+      implements Weighted {
+
+    public GroupedConvolution {
+      checkOutputs(name, outputs);
+    }
+
+    @Override
+    public Shape output(Shape input) {
+      checkArgument(
+          groups >= 1 && input.channels() % groups == 0 && outputs % groups == 0,
+          "layer %s cannot divide %d inputs and %d outputs into %d groups",
+          name,
+          input.channels(),
+          outputs,
+          groups);
+      return convolved(name, input, outputs, rows, columns);
+    }
+
+    @Override
+    public int fanOut() {
+      return outputs / groups * rows.size() * columns.size();
+    }
+
+    @Override
+    public List<Integer> weightShape(Shape input) {
+      return List.of(outputs, input.channels() / groups, rows.size(), columns.size());
     }
   }
 

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 
 /**
  * A sequence of layers, with the shapes between them and the layout of their parameters. Parameters
@@ -68,6 +69,26 @@ public final class LayerStack {
   /** The layers; a block with branches is one of them. */
   public List<LayerSpec> layers() {
     return layers;
+  }
+
+  /** Replaces each layer, also inside blocks, by any number of others. */
+  public LayerStack replaced(Function<LayerSpec, List<LayerSpec>> replacement) {
+    return new LayerStack(input(), replaced(layers, replacement));
+  }
+
+  private static List<LayerSpec> replaced(
+      List<LayerSpec> layers, Function<LayerSpec, List<LayerSpec>> replacement) {
+    List<LayerSpec> others = new ArrayList<>();
+    for (LayerSpec layer : layers) {
+      if (layer instanceof LayerSpec.Branching block) {
+        others.add(
+            block.withBranches(
+                block.branches().stream().map(own -> replaced(own, replacement)).toList()));
+      } else {
+        others.addAll(replacement.apply(layer));
+      }
+    }
+    return others;
   }
 
   /** Whether the network scales its input itself, as pipelines of scikit-learn do. */

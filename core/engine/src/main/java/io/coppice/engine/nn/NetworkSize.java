@@ -11,9 +11,10 @@ import io.coppice.common.model.ParameterTensor;
  */
 public record NetworkSize(long bytes, long multiplications) {
 
+  /** The size of an export, which has no {@link AddedNormalisation}. */
   public static NetworkSize of(LayerStack network) {
     long bytes = 0;
-    for (ParameterTensor tensor : network.layout().tensors()) {
+    for (ParameterTensor tensor : AddedNormalisation.remove(network).layout().tensors()) {
       long packed = tensor.size() + (long) Float.BYTES * tensor.shape().getFirst();
       bytes += Math.min(packed, (long) Float.BYTES * tensor.size());
     }

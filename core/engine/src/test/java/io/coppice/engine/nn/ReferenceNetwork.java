@@ -97,9 +97,11 @@ public final class ReferenceNetwork {
 
   private Layer layer(LayerSpec spec, Shape in, Shape out) {
     return switch (spec) {
-      case LayerSpec.Convolution s -> new Convolution(s, in, out, s.rows(), s.columns(), false);
+      case LayerSpec.Convolution s -> new Convolution(s, in, out, s.rows(), s.columns(), 1);
       case LayerSpec.DepthwiseConvolution s ->
-          new Convolution(s, in, out, s.rows(), s.columns(), true);
+          new Convolution(s, in, out, s.rows(), s.columns(), in.channels());
+      case LayerSpec.GroupedConvolution s ->
+          new Convolution(s, in, out, s.rows(), s.columns(), s.groups());
       case LayerSpec.Linear s -> new Linear(s, in, out);
       case LayerSpec.BatchNorm s -> new BatchNorm(s, in);
       case LayerSpec.LayerNorm s -> new SampleNorm(s, s.epsilon(), in.size(), 1);
@@ -293,19 +295,18 @@ public final class ReferenceNetwork {
     private final Shape out;
     private final Axis rows;
     private final Axis columns;
-    private final boolean depthwise;
+    private final int groups;
     private final int weight;
     private final boolean biased;
     private final int bias;
     private double[] x;
 
-    Convolution(
-        LayerSpec.Weighted spec, Shape in, Shape out, Axis rows, Axis columns, boolean depthwise) {
+    Convolution(LayerSpec.Weighted spec, Shape in, Shape out, Axis rows, Axis columns, int groups) {
       this.in = in;
       this.out = out;
       this.rows = rows;
       this.columns = columns;
-      this.depthwise = depthwise;
+      this.groups = groups;
       this.weight = offset(spec, Role.WEIGHT);
       this.biased = spec.bias();
       this.bias = biased ? offset(spec, Role.BIAS) : -1;
@@ -342,7 +343,7 @@ public final class ReferenceNetwork {
 
     /** Visits every product of an input and a weight. */
     private void products(Product product) {
-      int kernelChannels = depthwise ? 1 : in.channels();
+      int kernelChannels = in.channels() / groups;
       for (int n = 0; n < samples; n++) {
         for (int o = 0; o < out.channels(); o++) {
           for (int c = 0; c < kernelChannels; c++) {
@@ -355,7 +356,8 @@ public final class ReferenceNetwork {
                     int xy = place(rows, yy, ky);
                     int xx = place(columns, yx, kx);
                     if (contains(in, xy, xx)) {
-                      int xi = index(in, n, depthwise ? o : c, xy, xx);
+                      int xi =
+                          index(in, n, o / (out.channels() / groups) * kernelChannels + c, xy, xx);
                       product.visit(xi, index(out, n, o, yy, yx), wi);
                     }
                   }

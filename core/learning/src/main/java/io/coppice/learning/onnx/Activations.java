@@ -114,8 +114,8 @@ final class Activations {
     if (reader.constantOrNull(node, 0) != null || reader.constantOrNull(node, 1) != null) {
       return combine(reader, node, (a, b) -> a * b);
     }
-    Value a = reader.value(node, 0);
-    Value b = reader.value(node, 1);
+    Value a = reader.factor(node, 0);
+    Value b = reader.factor(node, 1);
     Value fork = Value.fork(a, b);
     Value.Function same =
         a.shape().equals(b.shape())

@@ -29,7 +29,8 @@ public final class Backbone {
   private static final Set<String> MOVES =
       Set.of(
           "Flatten", "Reshape", "Squeeze", "Unsqueeze", "Transpose", "Identity", "Dropout", "Cast");
-  private static final Set<String> POOLS = Set.of("GlobalAveragePool", "AveragePool", "ReduceMean");
+  private static final Set<String> POOLS =
+      Set.of("GlobalAveragePool", "AveragePool", "ReduceMean", "GlobalMaxPool", "ReduceMax");
   private static final Set<String> PRODUCTS = Set.of("Gemm", "MatMul", "Conv");
   private static final Set<Integer> IMAGENET_CLASSES = Set.of(1000, 1001);
 
@@ -61,7 +62,8 @@ public final class Backbone {
    *     layers for it
    */
   public static Backbone read(Path file) {
-    return OnnxNetwork.reading(file, Backbone::new);
+    return OnnxNetwork.reading(
+        file, (source, name) -> Unsupported.withWayOn(() -> new Backbone(source, name)));
   }
 
   /** Whether a sample has channels, rows and columns. */
@@ -214,7 +216,8 @@ public final class Backbone {
     if (isSolved && !hasAddedHead()) {
       model.addMetadataPropsBuilder().setKey(HEAD).setValue("added");
     }
-    return new OnnxNetwork(new OnnxSource(model.build(), source.unpacked()), name);
+    return Unsupported.withWayOn(
+        () -> new OnnxNetwork(new OnnxSource(model.build(), source.unpacked()), name));
   }
 
   /** Partners recompute these weights to recognise a known network, so they must never change. */

@@ -30,6 +30,9 @@ final class Folding {
           Map.entry("Transpose", Folding::transpose),
           Map.entry("Reshape", Folding::reshape),
           Map.entry("Unsqueeze", Folding::unsqueeze),
+          Map.entry("Squeeze", Folding::squeeze),
+          Map.entry("Expand", Folding::expand),
+          Map.entry("CastLike", (inputs, attributes) -> inputs.get(0).as(inputs.get(1).whole())),
           Map.entry("Concat", Folding::concatenate),
           Map.entry("Gather", Folding::gather),
           Map.entry("Slice", Folding::slice),
@@ -103,6 +106,28 @@ final class Folding {
     return inputs.getFirst().reshaped(shape);
   }
 
+  /** Without axes, it removes all of length 1. */
+  private static Tensor squeeze(List<Tensor> inputs, Attributes attributes) {
+    List<Integer> shape = inputs.getFirst().shape();
+    List<Long> attribute = attributes.integers("axes");
+    List<Long> given =
+        attribute != null ? attribute : inputs.size() > 1 ? inputs.get(1).integers() : List.of();
+    List<Integer> axes = ShapeOperators.placed(given, shape.size());
+    return inputs
+        .getFirst()
+        .reshaped(
+            IntStream.range(0, shape.size())
+                .filter(axis -> axes.isEmpty() ? shape.get(axis) != 1 : !axes.contains(axis))
+                .mapToObj(shape::get)
+                .toList());
+  }
+
+  private static Tensor expand(List<Tensor> inputs, Attributes attributes) {
+    Tensor value = inputs.getFirst();
+    checkArgument(value.size() == 1, "Only single constants are expanded.");
+    return filled(inputs.get(1), value.whole(), value.value());
+  }
+
   private static Tensor concatenate(List<Tensor> inputs, Attributes attributes) {
     Tensor first = inputs.getFirst();
     long axis = attributes.integer("axis", 0);
@@ -167,13 +192,18 @@ final class Folding {
 
   private static Tensor constantOfShape(List<Tensor> inputs, Attributes attributes) {
     Tensor value = attributes.tensor("value");
-    List<Integer> shape = inputs.getFirst().integers().stream().map(Math::toIntExact).toList();
+    return filled(
+        inputs.getFirst(), value != null && value.whole(), value == null ? 0 : value.value());
+  }
+
+  private static Tensor filled(Tensor lengths, boolean whole, double value) {
+    List<Integer> shape = lengths.integers().stream().map(Math::toIntExact).toList();
     int size = shape.stream().reduce(1, Math::multiplyExact);
     checkArgument(
         size >= 0 && size <= Tensor.MAX_VALUES, "A constant of shape %s is too large.", shape);
     double[] values = new double[size];
-    Arrays.fill(values, value == null ? 0 : value.value());
-    return Tensor.of(shape, value != null && value.whole(), values);
+    Arrays.fill(values, value);
+    return Tensor.of(shape, whole, values);
   }
 
   /**

@@ -70,7 +70,7 @@ record Graph(
             only("output", ScikitLearn.withoutLabels(graph)).getName(),
             Collections.unmodifiableMap(constants),
             List.copyOf(nodes));
-    return MergedParameters.separated(ScikitLearn.plain(all));
+    return AttachedMasks.applied(MergedParameters.separated(ScikitLearn.plain(all)));
   }
 
   private static int operatorSet(ModelProto model) {

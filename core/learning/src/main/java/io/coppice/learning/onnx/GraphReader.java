@@ -5,6 +5,8 @@ import static io.coppice.common.Preconditions.illegal;
 
 import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.engine.nn.ActivationFunction;
+import io.coppice.engine.nn.Axis;
+import io.coppice.engine.nn.Initialisation;
 import io.coppice.engine.nn.KaimingUniform;
 import io.coppice.engine.nn.LayerSpec;
 import java.util.ArrayList;
@@ -48,11 +50,14 @@ final class GraphReader {
           Map.entry("MaxPool", GraphReader::maxPool),
           Map.entry("AveragePool", GraphReader::averagePool),
           Map.entry("GlobalAveragePool", GraphReader::globalAveragePool),
-          Map.entry("ReduceMean", GraphReader::reduceMean),
+          Map.entry("GlobalMaxPool", GraphReader::globalMaxPool),
+          Map.entry("ReduceMean", reduction(GraphReader::globalAveragePool)),
+          Map.entry("ReduceMax", reduction(GraphReader::globalMaxPool)),
           Map.entry("Add", GraphReader::add),
           Map.entry("Concat", GraphReader::concatenation),
           Map.entry("Identity", (reader, node, attributes) -> reader.value(node, 0)),
           Map.entry("Cast", GraphReader::cast),
+          Map.entry("Expand", GraphReader::expand),
           Map.entry("Dropout", GraphReader::dropout),
           Map.entry("Softmax", GraphReader::softmax),
           Map.entry("LogSoftmax", GraphReader::softmax));
@@ -71,6 +76,9 @@ final class GraphReader {
 
   /** Results of Softmax and LogSoftmax, with the operator's type. */
   private final Map<Value, String> softmaxes = new HashMap<>();
+
+  /** Results of Expand, with the shape of a sample after it. */
+  private final Map<Value, List<Integer>> expansions = new HashMap<>();
 
   /** The result of each Concat, by the names of its inputs. */
   private final Map<List<String>, Value> concatenations = new HashMap<>();
@@ -148,6 +156,11 @@ final class GraphReader {
     try {
       if (node.type().equals("Shape")) {
         constants.put(node.output(), shape(node));
+        return;
+      }
+      // CastLike reads only the type of its second input, and all variables are float32.
+      if (node.type().equals("CastLike") && values.containsKey(node.input(1))) {
+        constants.put(node.output(), constant(node, 0).as(false));
         return;
       }
       List<String> inputs = node.inputs().stream().filter(name -> !name.isEmpty()).toList();
@@ -275,37 +288,38 @@ final class GraphReader {
             attributes,
             shape.subList(2, shape.size()),
             x.shape().subList(1, x.shape().size()));
-    long groups = attributes.integer("group", 1);
-    boolean depthwise = groups > 1 && groups == channels && shape.getFirst() == channels;
-    if (groups != 1 && !depthwise) {
-      throw attributes.refused(
-          "group",
-          groups,
-          "Coppice supports convolutions with one group, or with one group per channel.");
-    }
+    int groups = Math.toIntExact(attributes.integer("group", 1));
+
     checkArgument(
-        shape.get(1) * groups == channels,
+        (long) shape.get(1) * groups == channels,
         "a weight of %s does not fit %d channels",
         shape,
         channels);
     String name = name(node, weight);
     take(name, Role.WEIGHT, weight);
-    boolean bias = has(node, 2);
-    if (bias) {
-      takeBias(name, constant(node, 2), shape.getFirst());
+    Axis rows = windows.rows();
+    Axis columns = windows.columns();
+    int outputs = shape.getFirst();
+    Initialisation weights = KaimingUniform.DEFAULT;
+    LayerSpec layer;
+    if (groups == 1) {
+      layer = new LayerSpec.Convolution(name, outputs, rows, columns, false, true, weights);
+    } else if (groups == channels && outputs == channels) {
+      layer = new LayerSpec.DepthwiseConvolution(name, rows, columns, false, weights);
+    } else {
+      layer =
+          new LayerSpec.GroupedConvolution(name, outputs, groups, rows, columns, false, weights);
     }
-    return x.then(
-        depthwise
-            ? new LayerSpec.DepthwiseConvolution(
-                name, windows.rows(), windows.columns(), bias, KaimingUniform.DEFAULT)
-            : new LayerSpec.Convolution(
-                name,
-                shape.getFirst(),
-                windows.rows(),
-                windows.columns(),
-                bias,
-                true,
-                KaimingUniform.DEFAULT));
+    return hasBias(node) ? biased(x.then(layer), constant(node, 2)) : x.then(layer);
+  }
+
+  /** PyTorch's exporter computes a bias of zeros for a convolution that has none. */
+  private boolean hasBias(Node node) {
+    if (!has(node, 2)) {
+      return false;
+    }
+    Tensor bias = constant(node, 2);
+    return bias.origin() != null || Arrays.stream(bias.values()).anyMatch(value -> value != 0);
   }
 
   private void takeBias(String layer, Tensor bias, int outputs) {
@@ -356,35 +370,22 @@ final class GraphReader {
 
   /** Adds a bias to the layer that has computed a value. */
   private Value biased(Value product, Tensor bias) {
-    LayerSpec layer =
-        switch (product.layer()) {
-          case LayerSpec.Linear own ->
-              new LayerSpec.Linear(own.name(), own.outputs(), true, own.initialisation());
-          case LayerSpec.Convolution own ->
-              new LayerSpec.Convolution(
-                  own.name(),
-                  own.outputs(),
-                  own.rows(),
-                  own.columns(),
-                  true,
-                  own.prunable(),
-                  own.initialisation());
-          case LayerSpec.DepthwiseConvolution own ->
-              new LayerSpec.DepthwiseConvolution(
-                  own.name(), own.rows(), own.columns(), true, own.initialisation());
-          default -> throw new IllegalStateException("Only sums of products get a bias.");
-        };
-    takeBias(((LayerSpec.Weighted) layer).name(), bias, product.shape().getFirst());
-    return product.parent().then(layer);
+    LayerSpec.Weighted layer = (LayerSpec.Weighted) product.layer();
+    takeBias(layer.name(), bias, product.shape().getFirst());
+    return product.parent().then(layer.withBias(true));
   }
 
-  /** Whether a constant has a value for every channel of a layer that has no bias yet. */
-  private static boolean isBias(Tensor constant, Value of) {
+  /**
+   * Whether a constant has a value for every channel of a layer that has no bias yet.
+   *
+   * @param axis of a sample, on which the channels lie when the constant is added
+   */
+  private static boolean isBias(Tensor constant, Value of, int axis) {
     if (!(of.layer() instanceof LayerSpec.Weighted layer) || layer.bias()) {
       return false;
     }
     List<Integer> shape = constant.shape();
-    int channelAxis = shape.size() - of.shape().size();
+    int channelAxis = shape.size() - of.shape().size() + axis;
     return channelAxis >= 0
         && constant.origin() != null
         && IntStream.range(0, shape.size())
@@ -489,21 +490,30 @@ final class GraphReader {
     return value(node, 0).then(new LayerSpec.GlobalAveragePool());
   }
 
-  /** Some exporters write a global average pool as the mean over its axes. */
-  private Value reduceMean(Node node, Attributes attributes) {
+  private Value globalMaxPool(Node node, Attributes attributes) {
     Value x = value(node, 0);
-    int rank = x.shape().size() + 1;
-    List<Integer> axes =
-        ShapeOperators.placed(ShapeOperators.givenAxes(this, node, attributes), rank);
-    attributes.ignore("noop_with_empty_axes");
-    checkArgument(
-        rank >= 3 && axes.equals(IntStream.range(2, rank).boxed().toList()),
-        "Coppice has means over all rows and columns, and layer normalisation; not over axes %s",
-        axes);
-    Value pooled = x.then(new LayerSpec.GlobalAveragePool());
-    return attributes.integer("keepdims", 1) == 0
-        ? pooled.reshaped(x.shape().subList(0, 1))
-        : pooled;
+    checkArgument(x.shape().size() >= 2, "it needs a signal or an image");
+    return x.then(
+        new LayerSpec.MaxPool(new Axis(x.maps().height(), 1, 0), new Axis(x.maps().width(), 1, 0)));
+  }
+
+  /** Some exporters write a global pool as a reduction over its axes. */
+  private static Operator reduction(Operator pool) {
+    return (reader, node, attributes) -> {
+      Value x = reader.value(node, 0);
+      int rank = x.shape().size() + 1;
+      List<Integer> axes =
+          ShapeOperators.placed(ShapeOperators.givenAxes(reader, node, attributes), rank);
+      attributes.ignore("noop_with_empty_axes");
+      checkArgument(
+          rank >= 3 && axes.equals(IntStream.range(2, rank).boxed().toList()),
+          "Coppice has means and maxima over all rows and columns, and layer normalisation; not over axes %s",
+          axes);
+      Value pooled = pool.read(reader, node, attributes);
+      return attributes.integer("keepdims", 1) == 0
+          ? pooled.reshaped(x.shape().subList(0, 1))
+          : pooled;
+    };
   }
 
   /** Reads an Add as a residual block, a bias, or a part of an activation. */
@@ -511,7 +521,13 @@ final class GraphReader {
     Tensor constant = constants.getOrDefault(node.input(1), constants.get(node.input(0)));
     if (constant != null) {
       Value x = value(node, constants.containsKey(node.input(1)) ? 0 : 1);
-      return isBias(constant, x)
+      // Keras moves the channels to the last axis before it adds the bias.
+      if (x.layer() instanceof LayerSpec.Transpose move
+          && move.columns() == 0
+          && isBias(constant, x.parent(), x.shape().size() - 1)) {
+        return biased(x.parent(), constant).then(move);
+      }
+      return isBias(constant, x, 0)
           ? biased(x, constant)
           : Activations.combine(this, node, Double::sum);
     }
@@ -584,6 +600,26 @@ final class GraphReader {
   }
 
   // Operators that do not change values.
+
+  /** Reads {@code factors.expand_as(x)}, which only a gate may use. */
+  private Value expand(Node node, Attributes attributes) {
+    Value factors = value(node, 0);
+    double[] target = constant(node, 1).values();
+    checkArgument(target.length == factors.shape().size() + 1, "it must not add dimensions");
+    List<Integer> shape = new ArrayList<>(factors.shape());
+    for (int axis = 0; axis < shape.size(); axis++) {
+      shape.set(axis, Math.max(shape.get(axis), (int) target[axis + 1]));
+    }
+    Value result = factors.thenPart(null, node + " is only read for the factors of a gate.");
+    expansions.put(result, shape);
+    return result;
+  }
+
+  /** One input of a product, without an expansion that the product's broadcasting repeats. */
+  Value factor(Node node, int input) {
+    Value own = value(node, input);
+    return value(node, 1 - input).shape().equals(expansions.get(own)) ? own.parent() : own;
+  }
 
   private Value cast(Node node, Attributes attributes) {
     attributes.require("to", 1, 1, "Coppice computes in float32.");

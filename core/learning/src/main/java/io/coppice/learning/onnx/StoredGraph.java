@@ -1,5 +1,6 @@
 package io.coppice.learning.onnx;
 
+import io.coppice.engine.nn.LayerSpec;
 import io.coppice.learning.onnx.proto.AttributeProto;
 import io.coppice.learning.onnx.proto.GraphProto;
 import io.coppice.learning.onnx.proto.ModelProto;
@@ -47,7 +48,7 @@ final class StoredGraph {
         tensors.put(shape.getName(), shape);
         nodes.add(node.replacedBy("Reshape", List.of(node.input(0), shape.getName())));
       } else {
-        nodes.add(forInference(node));
+        nodes.add(forInference(node, read.variables().get(node.output())));
       }
     }
     Graph cleaned = graph.withNodes(nodes);
@@ -76,9 +77,20 @@ final class StoredGraph {
         .build();
   }
 
-  private static Node forInference(Node node) {
+  /**
+   * @param result null if the node computes a constant
+   */
+  private static Node forInference(Node node, Value result) {
+    if (result == null) {
+      return node;
+    }
     return switch (node.type()) {
-      case "Dropout" -> node.replacedBy("Identity", List.of(node.input(0)));
+      case "Conv" ->
+          node.input(2).isEmpty() || ((LayerSpec.Weighted) result.layer()).bias()
+              ? node
+              : node.withInputs(node.inputs().subList(0, 2));
+      // The product after an Expand broadcasts by itself, and also with fewer channels.
+      case "Dropout", "Expand" -> node.replacedBy("Identity", List.of(node.input(0)));
       case "BatchNormalization" -> node.without("training_mode");
       default -> node;
     };
@@ -99,9 +111,13 @@ final class StoredGraph {
    *
    * @param dims the new sizes of trained tensors, by name
    * @param reshapes what the graph reshapes, by the name of the result
+   * @param depthwise the names of the weights of depthwise convolutions
    */
   static ModelProto resized(
-      ModelProto stored, Map<String, List<Long>> dims, Map<String, GraphReader.Reshaped> reshapes) {
+      ModelProto stored,
+      Map<String, List<Long>> dims,
+      Map<String, GraphReader.Reshaped> reshapes,
+      Set<String> depthwise) {
     ModelProto.Builder resized = stored.toBuilder();
     Map<String, TensorProto> relative =
         reshapes.entrySet().stream()
@@ -117,8 +133,8 @@ final class StoredGraph {
     }
     for (NodeProto.Builder node : resized.getGraphBuilder().getNodeBuilderList()) {
       for (AttributeProto.Builder attribute : node.getAttributeBuilderList()) {
-        // A depthwise convolution has a group for each channel.
-        if (attribute.getName().equals("group") && attribute.getI() > 1) {
+        // A depthwise convolution has a group for each channel. Other groups are never resized.
+        if (attribute.getName().equals("group") && depthwise.contains(node.getInput(1))) {
           attribute.setI(dims.get(node.getInput(1)).getFirst());
         }
       }

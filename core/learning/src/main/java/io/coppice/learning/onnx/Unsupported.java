@@ -1,10 +1,12 @@
 package io.coppice.learning.onnx;
 
+import io.coppice.common.user.DataFormatException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -52,13 +54,26 @@ final class Unsupported {
 
   private Unsupported() {}
 
+  /** Reads a graph, and ends each refusal of it with a way on. */
+  static <T> T withWayOn(Supplier<T> reader) {
+    try {
+      return reader.get();
+    } catch (DataFormatException e) {
+      throw e;
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          OnnxNetwork.sentence(e.getMessage())
+              + " docs/models.md lists what Coppice reads, and docs/pytorch.md shows how to train any other network.",
+          e);
+    }
+  }
+
   /**
    * @param nodes at least one
    */
   static String sentence(List<Node> nodes) {
     return String.format(
-        "Coppice has no layers for %s. docs/models.md lists the operators that it reads, and what"
-            + " to do with others.",
+        "Coppice has no layers for %s.",
         nodes.stream()
             .collect(
                 Collectors.toMap(Node::type, Unsupported::described, (a, b) -> a, TreeMap::new))

@@ -92,11 +92,14 @@ record Windows(Axis rows, Axis columns, boolean padded, boolean prolonged) {
 
   /**
    * Applies {@code ceil_mode}: adds padding at the end, so that leftover pixels get a window of
-   * their own.
+   * their own. A window that would start in the padding is dropped, as in PyTorch.
    */
   private static Axis prolonged(Axis axis, int pixels) {
     int rest = (axis.padded(pixels) - axis.span()) % axis.stride();
-    return rest <= 0 ? axis : padded(axis, axis.before(), axis.after() + axis.stride() - rest);
+    boolean startsInPadding = axis.windows(pixels) * axis.stride() >= axis.before() + pixels;
+    return rest <= 0 || startsInPadding
+        ? axis
+        : padded(axis, axis.before(), axis.after() + axis.stride() - rest);
   }
 
   private static Axis padded(Axis axis, int before, int after) {

@@ -104,9 +104,19 @@ public final class CuttableChannels {
             entry -> able.contains(entry.getKey()) && own.stream().allMatch(entry.getValue()::get));
   }
 
-  /** The layers that read each channel once, unlike one behind a flattening of whole maps. */
+  /**
+   * The layers that read each channel once, unlike one behind a flattening of whole maps. They must
+   * come after all grouped convolutions, because {@link ErrorWeights} cannot pass through those.
+   */
   private Set<Units.Layer> anyReaders() {
+    Set<String> late =
+        stack.parameterised().reversed().stream()
+            .map(LayerStack.Placed::layer)
+            .takeWhile(layer -> !(layer instanceof LayerSpec.GroupedConvolution))
+            .map(LayerSpec.Parameterised::name)
+            .collect(Collectors.toSet());
     return units.layers().stream()
+        .filter(layer -> late.contains(layer.name()))
         .filter(layer -> layer.read().length <= WIDEST)
         .filter(layer -> set(layer.read()).cardinality() == layer.read().length)
         .collect(Collectors.toSet());

@@ -39,12 +39,13 @@ static int cp_span(const cp_axis *axis, int tap, int inputs, int outputs, int *f
   return *first * axis->stride + shift;
 }
 
-/* Each output reads `depth` channels: all of them, or only its own. With `bits`, k has only the weights whose bit is set.
+/* Each output reads `depth` channels: all of them, or those of its group. With `bits`, k has only the weights whose bit is set.
  * A weight is applied at all places at once, so a pruned one costs a single test. */
 static void cp_convolve(const float *x, float *y, const cp_window *w, int depth, const cp_weight *k, const unsigned char *bits) {
   int width = w->in.columns, plane = w->in.rows * width, size = w->out.rows * w->out.columns;
+  int group = w->out.channels / (w->in.channels / depth);
   unsigned at = 0;
-  for (int o = 0; o < w->out.channels; o++, y += size, x += depth < w->in.channels ? plane : 0) {
+  for (int o = 0; o < w->out.channels; o++, y += size, x += o % group ? 0 : depth * plane) {
     for (int i = 0; i < size; i++) y[i] = 0;
     for (int n = 0; n < depth; n++)
       for (int a = 0; a < w->rows.size; a++)

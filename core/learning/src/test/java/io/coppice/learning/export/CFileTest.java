@@ -101,6 +101,10 @@ class CFileTest {
             new LayerSpec.MaxPool(new Axis(2, 1, 1), dilated),
             new LayerSpec.DepthwiseConvolution("b", dilated, uneven, true, KaimingUniform.DEFAULT),
             new LayerSpec.Activation(ActivationFunction.CLIP, -0.5, 2),
+            new LayerSpec.GroupedConvolution(
+                "twice", 10, 5, Axis.SINGLE, Axis.SINGLE, true, KaimingUniform.DEFAULT),
+            new LayerSpec.GroupedConvolution(
+                "halves", 6, 2, Axis.SINGLE, new Axis(3, 1, 1), false, KaimingUniform.DEFAULT),
             new LayerSpec.AveragePool(uneven, new Axis(2, 1, 1), true),
             new LayerSpec.Activation(ActivationFunction.CLIP, -0.4, Double.POSITIVE_INFINITY),
             new LayerSpec.AveragePool(new Axis(2, 1, 1), uneven, false),

@@ -116,7 +116,7 @@ class AdaptationTest {
         Plans.define(
             draft, Plans.after(earlier.run, earlier.model.mask(), DataSpec.numbered(10).classes()));
     Weights initial = ContinuedModel.weights(earlier.run, earlier.model, run);
-    run.setModel(ContinuedModel.toLog(earlier.run, from, 10, _ -> initial));
+    run.setModel(ContinuedModel.toLog(earlier.run, from, 10, false, _ -> initial));
     return train(TrainingPlan.of(run, 0), initial, world);
   }
 

@@ -390,7 +390,7 @@ class RunViewTest {
     TrainingRun.Builder prices =
         Definitions.run("run")
             .setLoss(Loss.SQUARED_ERROR)
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1, null))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 1, null, null, null, false))
             .setData(
                 DataDefinition.newBuilder()
                     .setClasses(List.of())
@@ -440,7 +440,8 @@ class RunViewTest {
     int first = earlier == null ? 0 : -1;
     TrainingRun.Builder definition =
         Definitions.run(id)
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), classes, null))
+            .setArchitecture(
+                new Architecture("mlp", List.of(1, 4, 4), classes, null, null, null, false))
             .setRounds(evaluations.length + first);
     if (earlier != null) {
       EarlierRound from = new EarlierRound(earlier.run().id(), 0, ByteBuffer.allocate(32));
@@ -449,6 +450,7 @@ class RunViewTest {
               earlier.run(),
               from,
               classes,
+              false,
               layout ->
                   Growth.withClasses(
                       Weights.full(earlier.run().layout(), earlier.run().initialParameters()),
@@ -581,7 +583,7 @@ class RunViewTest {
   }
 
   private Assessment ofTenRounds(Evaluation... soFar) {
-    Architecture network = new Architecture("mlp", List.of(1, 4, 4), 2, null);
+    Architecture network = new Architecture("mlp", List.of(1, 4, 4), 2, null, null, null, false);
     TrainingPlan run =
         TrainingPlan.of(Definitions.run("run").setArchitecture(network).setRounds(10).build(), 42);
     return Assessment.of(unfinished(run, new RunState(run), null, soFar));
@@ -600,7 +602,7 @@ class RunViewTest {
   void aRoundWithProbesIsTheResultOnlyIfTheRunEndsEarly() {
     TrainingRun.Builder definition =
         Definitions.run("run")
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null, null, null, false))
             .setRounds(4);
     definition.getPruning().setStartDensity(0.1);
     definition.getPruning().setDecisions(new DecisionSchedule(0, 1, 2, DecisionUpload.NOTHING));
@@ -625,7 +627,7 @@ class RunViewTest {
   private RunView cutTo(Long maxMacs, int rounds, Evaluation... evaluations) {
     TrainingRun.Builder definition =
         Definitions.run("run")
-            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null))
+            .setArchitecture(new Architecture("mlp", List.of(1, 4, 4), 2, null, null, null, false))
             .setRounds(rounds);
     definition.getPruning().setPolicy("units");
     definition.setMaxMacs(maxMacs).getPruning().setTargetCost(maxMacs == null ? 0.25 : null);

@@ -11,6 +11,7 @@ import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
 import io.coppice.run.algorithm.solve.Solve;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.schemas.NewerRecordException;
 import io.coppice.schemas.NewerSchema;
@@ -98,6 +99,9 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
   }
 
   private Diagnostic warning(Addition used, TrainingRun run, Predicate<String> fits) {
+    if (isOfShape(used)) {
+      return warningOfShape(run, fits);
+    }
     Optional<Setting<?>> setting = setting(used);
     Optional<String> option =
         setting.flatMap(
@@ -110,6 +114,26 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
         setting.map(Setting::key).orElse(used.field())
             + used.value().map(value -> " " + SettingType.word(value)).orElse(""),
         option.map("use %s instead"::formatted).orElse("wait until they have"));
+  }
+
+  /** Whether the planner has set a field while it narrowed or normalised the network. */
+  static boolean isOfShape(Addition used) {
+    return Stream.of(Settings.WIDTHS, Settings.GIVEN_WIDTHS, Settings.NORMALISED)
+        .anyMatch(setting -> setting.field().equals(used.field()));
+  }
+
+  private Diagnostic warningOfShape(TrainingRun run, Predicate<String> fits) {
+    if (Settings.isSlim(run)) {
+      return warning(
+          new Addition(Settings.NETWORK.field(), Optional.of(Architecture.SLIM)), run, fits);
+    }
+    return warning(
+        "a narrowed network",
+        run.getModel() != null && run.getModel().getFrom() != null
+            ? "leave out --from"
+            : fits.test(Settings.POLICY + "=" + UnitPruning.NAME)
+                ? "use --pruning %s instead".formatted(UnitPruning.NAME)
+                : "wait until they have");
   }
 
   /** Like {@link #warnings}, for the earlier runs of a series, which partners verify, too. */

@@ -10,6 +10,7 @@ import io.coppice.protocol.definition.DefinitionRules;
 import io.coppice.run.Algorithm;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.LogData;
+import io.coppice.run.NetworkShape;
 import io.coppice.run.Problem;
 import io.coppice.run.Setting;
 import io.coppice.run.SettingType;
@@ -154,7 +155,8 @@ public final class DefinitionValidator {
     expect(
         Settings.hasWidth(run) || run.getArchitecture().getWidth() == null,
         Settings.WIDTH,
-        "model.width is only for the networks tabular and shallow; leave it out.");
+        "model.width is only for the networks slim, tabular and shallow; leave it out.");
+    shape(defined);
     expect(
         !defined.countsRawValues() || !defined.isPrivate() || defined.hasDifferentialPrivacy(),
         Settings.EPSILON,
@@ -166,6 +168,27 @@ public final class DefinitionValidator {
         "Algorithm %s cannot start sparse; leave pruning.start-density out.",
         algorithm.name());
     algorithm.check(defined, this::expect);
+  }
+
+  private void shape(TrainingPlan defined) {
+    var own = run.getArchitecture();
+    boolean isBuiltIn = defined.hasLayers() && ImportedNetwork.isBuiltIn(run);
+    expect(
+        isBuiltIn || (own.getWidths() == null && !own.getNormalised()),
+        Settings.WIDTHS,
+        "model.widths and model.normalised are only for built-in networks.");
+    expect(
+        own.getGivenWidths() == null || (defined.hasLayers() && !isBuiltIn && fitsGraph()),
+        Settings.GIVEN_WIDTHS,
+        "model.given-widths must fit the layers of an ONNX file.");
+  }
+
+  private boolean fitsGraph() {
+    try {
+      return NetworkShape.given(run).isPresent();
+    } catch (IllegalArgumentException | ArithmeticException _) {
+      return false;
+    }
   }
 
   private void range(Setting<?> setting) {

@@ -8,6 +8,7 @@ import static io.coppice.run.SettingType.number;
 import static io.coppice.run.SettingType.whole;
 
 import io.coppice.engine.Network;
+import io.coppice.engine.nn.AddedNormalisation;
 import io.coppice.engine.nn.Architecture;
 import io.coppice.learning.onnx.MobileNet;
 import io.coppice.protocol.Role;
@@ -167,7 +168,7 @@ public final class Settings {
           Setting.optional(
                   "model.network",
                   ModelFile.asInFile(networks(), ModelFile::network),
-                  "lenet5; tiny for small images, mobilenet for photos, tabular for columns with ramps, conv1d for time series, mlp for others",
+                  "lenet5; slim for small images, mobilenet for photos, tabular for columns with ramps, conv1d for time series, mlp for others",
                   "The network to train")
               .in("architecture.network")
               .alwaysShown()
@@ -212,10 +213,37 @@ public final class Settings {
           Setting.optional(
                   "model.width",
                   whole("a whole number from 4 to 512", MIN_WIDTH, 512),
-                  "64; 32 below 1,000 rows, and for shallow",
-                  "Neurons in each hidden layer of the networks tabular and shallow; owners are asked about more than 64")
+                  "28 for slim; 64 for tabular; 32 below 1,000 rows, and for shallow. A size limit lowers it",
+                  "Channels in the last convolution of slim, or neurons in each hidden layer of tabular and shallow; owners are asked about more than 64")
               .in("architecture.width")
-              .otherwise(run -> isTabular(run) ? Architecture.TABULAR_WIDTH : null));
+              .otherwise(Settings::defaultWidth));
+
+  public static final Setting<List<Integer>> WIDTHS =
+      add(
+          Setting.optional(
+                  "model.widths",
+                  widths(),
+                  "none",
+                  "Outputs of the layers of a narrowed built-in network")
+              .in("architecture.widths"));
+
+  public static final Setting<List<Integer>> GIVEN_WIDTHS =
+      add(
+          Setting.optional(
+                  "model.given-widths",
+                  widths(),
+                  "none",
+                  "Outputs of the layers of a file before it was narrowed")
+              .in("architecture.givenWidths"));
+
+  public static final Setting<Boolean> NORMALISED =
+      add(
+          Setting.of(
+                  "model.normalised",
+                  BOOLEAN,
+                  false,
+                  "Whether a built-in network trains with added batch normalisation")
+              .in("architecture.normalised"));
 
   public static final Setting<Loss> LOSS =
       add(
@@ -650,14 +678,23 @@ public final class Settings {
   public static final List<Setting<?>> ALL =
       STORED.stream()
           .filter(
-              setting -> !List.of(SHARE, NOISELESS_TRAINING, MAX_PARAMETER_BYTES).contains(setting))
+              setting ->
+                  !List.of(
+                          WIDTHS,
+                          GIVEN_WIDTHS,
+                          NORMALISED,
+                          SHARE,
+                          NOISELESS_TRAINING,
+                          MAX_PARAMETER_BYTES)
+                      .contains(setting))
           .toList();
 
   private Settings() {}
 
   /**
    * Private runs skip sums with an implausibly large norm. They accept the first sum if its norm
-   * cannot be predicted: with noise, with batch normalisation, or with an imported network.
+   * cannot be predicted: with noise, with a network's own batch normalisation, or with an imported
+   * network.
    */
   private static LongSums defaultLongSums(TrainingRun run) {
     if (run.getPrivacy() == null || RunDefinition.hasExactSums(run)) {
@@ -668,7 +705,9 @@ public final class Settings {
             && ImportedNetwork.isBuiltIn(run)
             && has(
                 run,
-                network -> network.layout().tensors().stream().allMatch(t -> t.role().learned()));
+                network ->
+                    AddedNormalisation.remove(network.stack()).layout().tensors().stream()
+                        .allMatch(t -> t.role().learned()));
     return isKnown ? LongSums.SKIP : LongSums.SKIP_LATER;
   }
 
@@ -709,14 +748,42 @@ public final class Settings {
 
   /** Whether a run has the network {@link Architecture#TABULAR}. */
   public static boolean isTabular(TrainingRun run) {
-    return ImportedNetwork.isBuiltIn(run)
-        && run.getArchitecture().getNetwork().equals(Architecture.TABULAR);
+    return isBuiltIn(run, Architecture.TABULAR);
   }
 
   /** Whether a run has one of the networks that take {@link #WIDTH}. */
   public static boolean hasWidth(TrainingRun run) {
-    return isTabular(run)
-        || (ImportedNetwork.isBuiltIn(run) && NETWORK.is(run, Architecture.SHALLOW));
+    return isTabular(run) || isBuiltIn(run, Architecture.SHALLOW) || isSlim(run);
+  }
+
+  /** Whether a run has the network {@link Architecture#SLIM}. */
+  public static boolean isSlim(TrainingRun run) {
+    return isBuiltIn(run, Architecture.SLIM);
+  }
+
+  private static boolean isBuiltIn(TrainingRun run, String network) {
+    return ImportedNetwork.isBuiltIn(run) && NETWORK.is(run, network);
+  }
+
+  /** The neurons in each hidden layer, if the definition states them. */
+  public static Optional<Integer> neuronsPerLayer(TrainingRun run) {
+    return Optional.ofNullable(run.getArchitecture().getWidth()).filter(_ -> !isSlim(run));
+  }
+
+  private static Integer defaultWidth(TrainingRun run) {
+    if (isSlim(run)) {
+      return Architecture.SLIM_WIDTH;
+    }
+    return isTabular(run) ? Architecture.TABULAR_WIDTH : null;
+  }
+
+  /** Only the planner sets widths, so nothing is parsed. */
+  private static SettingType<List<Integer>> widths() {
+    return SettingType.of(
+        "numbers from 1 to 1000000",
+        _ -> null,
+        widths -> widths.stream().allMatch(width -> width >= 1 && width <= 1_000_000),
+        Object::toString);
   }
 
   /**

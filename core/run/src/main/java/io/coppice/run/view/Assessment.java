@@ -359,10 +359,11 @@ public record Assessment(Level level, String text) {
   }
 
   private static String remedy(TrainingPlan run) {
-    // A size limit alone would choose the tiny network, however large it is.
+    // A size limit alone would choose the default network, however large it is.
     String network = run.definition().getArchitecture().getNetwork();
     String model =
-        List.of("lenet5", Architecture.TINY).contains(network) && run.continuesFrom().isEmpty()
+        List.of("lenet5", Architecture.SLIM, Architecture.TINY).contains(network)
+                && run.continuesFrom().isEmpty()
             ? " and --model lenet5"
             : "";
     if (SizeLimit.of(run.definition()).isSet()) {

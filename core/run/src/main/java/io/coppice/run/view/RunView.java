@@ -604,9 +604,9 @@ public final class RunView implements AutoCloseable {
    * tensors cannot be pruned, the share of all weights follows.
    */
   public String size(double density) {
-    Integer width = run.definition().getArchitecture().getWidth();
-    if (width != null && density == 1) {
-      return "width " + width;
+    Optional<Integer> width = Settings.neuronsPerLayer(run.definition());
+    if (width.isPresent() && density == 1) {
+      return "width " + width.get();
     }
     double left = run.layout().weightsLeft(density);
     return "density "

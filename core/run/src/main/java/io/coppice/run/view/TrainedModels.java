@@ -1,6 +1,7 @@
 package io.coppice.run.view;
 
 import io.coppice.data.DataSpec;
+import io.coppice.learning.export.FoldedModel;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.protocol.log.EventLog;
 import io.coppice.run.RunModel;
@@ -35,10 +36,10 @@ public final class TrainedModels {
         run.id(),
         model.round(),
         model.maskVersion(),
-        run.architecture(),
+        FoldedModel.network(run.architecture()),
         run.loss(),
         data,
-        model.weights(),
+        FoldedModel.weights(run.architecture().stack(), model.weights()),
         guarantee,
         run.logitOffsets());
   }

@@ -166,7 +166,8 @@ class KnownFeaturesTest {
         for (Schema.Field field : now.getFields()) {
           if (first.getField(field.name()) instanceof Schema.Field old) {
             checkSettings(old.schema(), field.schema(), path + field.name() + ".");
-          } else {
+          } else if (!KnownFeatures.isOfShape(
+              new Addition(path + field.name(), Optional.empty()))) {
             assertThat(KnownFeatures.setting(new Addition(path + field.name(), Optional.empty())))
                 .as("a setting that restores the default of " + path + field.name())
                 .isPresent();

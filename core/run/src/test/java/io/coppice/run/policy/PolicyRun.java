@@ -36,7 +36,7 @@ final class PolicyRun {
     TrainingRun.Builder run =
         Definitions.run("run")
             .setSeed(7)
-            .setArchitecture(new Architecture("mlp", List.of(1, 8, 8), 3, null))
+            .setArchitecture(new Architecture("mlp", List.of(1, 8, 8), 3, null, null, null, false))
             .setTraining(Definitions.training(5, 20, 0.5, 1.0))
             .setRounds(1000)
             .setParticipation(new Participation(1, 1, 1000L, null))

@@ -89,7 +89,8 @@ class DisclosureLimitsTest {
     Dataset ages = ages(0.1f, 0.2f, 0.3f, 0.9f);
     TrainingRun run =
         Definitions.run("ages")
-            .setArchitecture(new Architecture(network, List.of(1, 28, 28), 2, null))
+            .setArchitecture(
+                new Architecture(network, List.of(1, 28, 28), 2, null, null, null, false))
             .build();
     return DisclosureLimits.scalingFault(ages.preprocess(scaledBy(mean, deviation)), run);
   }

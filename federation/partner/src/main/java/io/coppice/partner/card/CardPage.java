@@ -129,6 +129,7 @@ final class CardPage {
         new Fact("Network", blend + card.path("network").asText() + ", " + parameters),
         size(card),
         new Fact("Size limit", ModelCard.sizeLimit(card).options()),
+        new Fact("Narrowing", card.path("narrowing").asText()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
         new Fact("Rounding", Rounding.describe(card).orElse("")),
         new Fact(

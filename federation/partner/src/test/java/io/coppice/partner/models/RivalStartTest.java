@@ -58,7 +58,7 @@ class RivalStartTest {
     from.setRun("earlier");
     TrainingRun continued = definition();
     continued.setModel(
-        ContinuedModel.toLog(dense, from, dense.architecture().classes(), _ -> trained));
+        ContinuedModel.toLog(dense, from, dense.architecture().classes(), false, _ -> trained));
 
     assertThat(rival(continued)).isEqualTo(rival(sparse()));
   }

@@ -47,7 +47,7 @@ class SumRulesTest {
   private static TrainingRun definition(JsonNode given) {
     TrainingRun run = Definitions.run("run").build();
     String network = given.get("convolution").asBoolean() ? "lenet5" : "logistic";
-    run.setArchitecture(new Architecture(network, List.of(1, 28, 28), 10, null));
+    run.setArchitecture(new Architecture(network, List.of(1, 28, 28), 10, null, null, null, false));
     run.setPrivacy(new Privacy(List.of(), List.of(), 3, 1.6, null, null, false, null, 0, 0, null));
     run.getParticipation().setParticipants((Integer) given.get("participants").numberValue());
     run.setData(new DataDefinition());
