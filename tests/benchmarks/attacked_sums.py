@@ -2,7 +2,8 @@
 
     python tests/benchmarks/attacked_sums.py NETWORK SAMPLES ROUNDSxSTEPS ...      such as: lenet 50 150x5 8x100
 
-NETWORK is lenet, batch-norm, or whole, whose first convolution covers the whole image. Each partner
+NETWORK is lenet, batch-norm, the built-in slim or tiny, or whole, whose first convolution covers the
+whole image. Each partner
 has SAMPLES digits, or images from the CIFAR-10 batch that the variable CIFAR names. The attacker
 reads every sum without rounding. The options choose the training; --help lists them.
 
@@ -10,9 +11,11 @@ reads every sum without rounding. The options choose the training; --help lists 
   a whole sample. With 'whole' these are the images, and otherwise their hidden features. Strangers
   show how often that is chance.
 * AUC: how well the sums, or the final model alone, tell members from strangers. Guessing gives 0.5.
+  With batch normalisation, a further test reads only the running statistics.
 """
 
 import argparse
+import copy
 import gzip
 import os
 import pathlib
@@ -51,8 +54,43 @@ def build(network, side):
     if network == "lenet":
         blocks = [nn.Sequential(nn.LazyConv2d(width, 5, 2), nn.ReLU()) for width in (8, 16)]
         return nn.Sequential(*blocks, nn.Flatten()), nn.Sequential(nn.LazyLinear(120), nn.ReLU(), nn.LazyLinear(10))
+    if network in ("slim", "tiny"):
+        return nn.Sequential(*built_in(network, side == 28), nn.Flatten()), nn.Sequential(nn.LazyLinear(10))
     blocks = [nn.Sequential(nn.LazyConv2d(width, 3, 2), nn.BatchNorm2d(width), nn.ReLU()) for width in (16, 32, 64)]
     return nn.Sequential(*blocks, nn.AdaptiveAvgPool2d(1), nn.Flatten()), nn.Sequential(nn.LazyLinear(10))
+
+
+def built_in(network, is_grey):
+    if network == "slim":
+        shapes = [(14, 5, 1, 0) if is_grey else (14, 3, 1, 1), (20, 3, 1, 1), (28, 3, 1, 1)]
+    else:
+        shapes = [(8, 5, 2, 0), (12, 3, 1, 1), (15, 3, 1, 1)] if is_grey else [(12, 3, 2, 1), (20, 3, 1, 1)]
+    for shape in shapes:
+        yield nn.LazyConv2d(*shape, bias=network == "tiny")
+        yield nn.BatchNorm2d(shape[0]) if network == "slim" else nn.Identity()
+        yield nn.ReLU()
+        yield nn.Identity() if shape == (8, 5, 2, 0) else nn.MaxPool2d(2)
+
+
+def traces(model, targets, population):
+    """How far the running statistics have moved from the population's towards those of each target."""
+    norms = [layer for layer in model.modules() if isinstance(layer, nn.BatchNorm2d)]
+    if not norms:
+        return 0
+    seen = []
+    hooks = [norm.register_forward_pre_hook(lambda _, x: seen.extend([x[0].mean((2, 3)), x[0].square().mean((2, 3))]))
+             for norm in norms]
+    with torch.no_grad():
+        model(torch.cat([targets, population]))
+    for hook in hooks:
+        hook.remove()
+    own, others = torch.cat(seen, 1).double().split([len(targets), len(population)])
+    public = torch.cat([part for it in norms for part in (it.running_mean, it.running_var + it.running_mean**2)])
+    # Whitens both. The ridge keeps the weights' drift within a round from hiding the signal.
+    covariance = others.T.cov()
+    shift = torch.linalg.solve(covariance + 0.1 * covariance.diag().diag(), public - others.mean(0))
+    scores = ((own - others.mean(0)) @ shift).float()
+    return scores / scores.std()
 
 
 def train_round(model, images, labels, options, steps, rate, masks):
@@ -158,8 +196,11 @@ def attack(options, seed, rounds, steps):
     members = torch.randperm(PARTNERS * options.samples)[:MOST_TARGETS]
     targets = torch.cat([members, -1 - torch.arange(len(members))])
     exposed, alignment = torch.zeros(len(targets), dtype=bool), torch.zeros(len(targets))
-    moments = {}
+    moments, traced = {}, torch.zeros(len(targets))
     model(images[:1])  # creates the lazy layers
+    if options.network in ("slim", "tiny"):
+        for weight in (value for value in model.parameters() if value.dim() > 1):
+            nn.init.kaiming_uniform_(weight, nonlinearity="linear")
     probes = Probes(model, options.density, rounds) if options.density else None
     for number in range(rounds):
         features = body(images[targets]).detach()
@@ -167,6 +208,9 @@ def attack(options, seed, rounds, steps):
         (errors,) = torch.autograd.grad(functional.cross_entropy(head[1:](outputs), labels[targets]), outputs)
         mean = train_round(model, images, labels, options, steps, RATE * options.decay**number,
                            probes.masks if probes else {})
+        averaged = copy.deepcopy(model)
+        averaged.load_state_dict({name: value + mean[name] for name, value in model.state_dict().items()})
+        traced += traces(averaged, images[targets], images[-2000:-MOST_TARGETS])
         server_step(model, mean, moments, options, min(1, 2 * (rounds - 1 - number) / rounds))
         if probes:
             probes.decide(number, mean, moments)
@@ -178,12 +222,12 @@ def attack(options, seed, rounds, steps):
     losses = functional.cross_entropy(model(images[targets]).double(), labels[targets], reduction="none")
     accuracy = (model(images[-2000:]).argmax(1) == labels[-2000:]).float().mean()
     own, chance = exposed.float().view(2, -1).mean(1)
-    return [figure.item() for figure in (accuracy, own, chance, auc(alignment), auc(-losses))]
+    return [figure.item() for figure in (accuracy, own, chance, auc(alignment), auc(-losses), auc(traced))]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("network", choices=["lenet", "batch-norm", "whole"])
+    parser.add_argument("network", choices=["lenet", "batch-norm", "slim", "tiny", "whole"])
     parser.add_argument("samples", type=int)
     parser.add_argument("schedules", nargs="+", metavar="ROUNDSxSTEPS")
     parser.add_argument("--clip", type=float, default=0, help="clip each gradient to this norm")
@@ -196,10 +240,10 @@ def main():
     torch.set_flush_denormal(True)
     for schedule in options.schedules:
         trials = [attack(options, seed, *map(int, schedule.split("x"))) for seed in range(options.seeds)]
-        accuracy, own, chance, of_sums, of_model = np.mean(trials, 0)
+        accuracy, own, chance, of_sums, of_model, of_statistics = np.mean(trials, 0)
         print(f"{options.network}, {options.samples} samples, {schedule}: accuracy {accuracy:.3f},"
               f" exposed {own:.1%} (strangers {chance:.1%}),"
-              f" AUC {of_sums:.3f} (final model {of_model:.3f})", flush=True)
+              f" AUC {of_sums:.3f} (final model {of_model:.3f}, running statistics {of_statistics:.3f})", flush=True)
 
 
 if __name__ == "__main__":

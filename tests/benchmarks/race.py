@@ -48,6 +48,8 @@ DENSITY, FIXED_DENSITY = 0.006, 0.0057
 CONTESTANTS = {
     "probe": Contestant(f"--model conv2 --pruning probe --density {DENSITY}"),
     "fixed": Contestant(f"--model conv2 --pruning none --set pruning.start-density={FIXED_DENSITY}"),
+    "narrowed": Contestant("--model conv2 --max-macs 600k"),
+    "slim": Contestant("--model slim"),
     "tiny": Contestant("--model tiny --pruning none"),
     "wide": Contestant("--model wide.onnx --pruning none"),
     "medium": Contestant("--model medium --pruning none"),
@@ -97,7 +99,7 @@ def found(trial, contestant):
 
     def join(name, *options, **environment):
         return trial.start(OURS, "join", f"{name}.invitation", "--trust-operator", "--noise=optional", *options,
-                           answers="yes\n" * 5, **environment)
+                           answers="yes\n" * 30, **environment)
 
     limit = heap(contestant.heap_mebibytes, contestant.heap_mebibytes // 6)
     partners = [join(name, "--data", f"{name}.npz", "--no-keeper", "--proxy", f"http://{link.address}", **limit)

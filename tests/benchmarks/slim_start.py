@@ -100,7 +100,8 @@ def main(data: str, target: str, seeds: str, *runs: str) -> None:
         for seed in seeds.split(","):
             write_wide_tiny(trial.directory / "wide.onnx", int(seed))
             for options in runs:
-                print(f"{options}, seed {seed}:", coalition.measure(f"{options} --seed {seed}", float(target)), flush=True)
+                result = coalition.measure(f"{options} --seed {seed}", float(target))
+                print(f"{options}, seed {seed}: {result}", flush=True)
 
 
 if __name__ == "__main__":

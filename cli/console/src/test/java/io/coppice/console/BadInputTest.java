@@ -73,7 +73,7 @@ class BadInputTest {
           --data          | TMP/file        | --data: TMP/file must end in .csv, .tsv, .txt, .xlsx, .json, .jsonl, .avro, .parquet or .npz.
           --data          | TMP/truncated   | --data: TMP/truncated/train-images-idx3-ubyte is shorter than its header says: 47040 bytes.
           --data          | TMP             | --data: TMP has several files that may be tables: empty.json, free.json, unclosed.json; name one of them.
-          --model         | resnet          | --model is resnet; it must be one of conv1d, conv2, conv2-paper, conv4, lenet5, logistic, medium, mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper, mobilenet.
+          --model         | resnet          | --model is resnet; it must be one of conv1d, conv2, conv2-paper, conv4, lenet5, logistic, medium, mlp, resnet18, shallow, slim, tabular, tiny, vgg11, vgg11-paper, mobilenet.
           --port          | 70000           | --port is 0 (any free one) to 65535, not 70000.
           --port          | -1              | --port is 0 (any free one) to 65535, not -1.
           --dir           | TMP/file        | --dir TMP/file cannot be used: no permission to create it or write into it, or it is a file.

@@ -1,6 +1,7 @@
 package io.coppice.common;
 
 import java.util.Arrays;
+import java.util.function.IntPredicate;
 import java.util.function.IntToDoubleFunction;
 
 /** What the JDK lacks for numbers. */
@@ -21,5 +22,19 @@ public final class Numbers {
   public static double median(double[] values) {
     double[] sorted = Arrays.stream(values).sorted().toArray();
     return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
+  }
+
+  /** The largest number in a range that passes a test which all smaller ones pass, or the first. */
+  public static int largest(int first, int last, IntPredicate test) {
+    int found = first;
+    for (int high = last; found < high; ) {
+      int middle = Math.ceilDiv(found + high, 2);
+      if (test.test(middle)) {
+        found = middle;
+      } else {
+        high = middle - 1;
+      }
+    }
+    return found;
   }
 }

@@ -11,6 +11,7 @@ import io.coppice.planner.Facts;
 import io.coppice.planner.Overrides;
 import io.coppice.planner.RunPlanner;
 import io.coppice.protocol.relay.NoiseTerms;
+import io.coppice.run.Footprint;
 import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
@@ -129,7 +130,12 @@ class RecipeTest {
       return; // it would have to train, because only its pruned model fits the limit
     }
     assertThat(Recipe.deviations(after(run, List.of(), ""))).isEmpty();
-    if (run.dataSpec().target().isEmpty() && run.definition().getModel() == null) {
+    // A model that fills its file's limit must be cut to make room for a new class.
+    boolean isFull =
+        run.hasLayers()
+            && Footprint.of(run.definition(), run.architecture()).bytes()
+                > 0.9 * SizeLimit.of(run.definition()).maxBytes();
+    if (run.dataSpec().target().isEmpty() && run.definition().getModel() == null && !isFull) {
       assertThat(Recipe.deviations(after(run, List.of("new-class"), ""))).isEmpty();
     }
   }

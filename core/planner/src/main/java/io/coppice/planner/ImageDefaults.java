@@ -31,8 +31,10 @@ final class ImageDefaults {
   /** The longest side, in pixels, of a small image. */
   private static final int SMALL_IMAGE = 32;
 
-  /** If a limit on the multiplications leaves less width, the stride of tiny is worth more. */
-  private static final int MIN_WIDTH = 12;
+  /** If a size limit leaves less width for grey images, tiny and its stride are as accurate. */
+  private static final int MIN_GREY_WIDTH = 8;
+
+  private static final int MIN_COLOUR_WIDTH = 18;
 
   /** A network is far too large with this many times the multiplications or bytes of slim. */
   private static final int FAR = 20;
@@ -68,7 +70,7 @@ final class ImageDefaults {
     } else if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsSizeLimit(draft)) {
       return;
     } else if (draft.cutsUnits() || draft.hasDifferentialPrivacy() || isTight(draft)) {
-      draft.choose(NETWORK, Architecture.TINY, "it learns small images with few multiplications");
+      draft.choose(NETWORK, Architecture.TINY, "it learns small images with very few weights");
     } else if (suits || SizeLimit.of(run).isSet()) {
       draft.choose(NETWORK, Architecture.SLIM, "it learns small images with few weights");
     }
@@ -92,11 +94,13 @@ final class ImageDefaults {
   }
 
   private static boolean isTight(RunDraft draft) {
-    return slim(new DefinitionBuilder(draft).before(Settings.WIDTH))
-        .filter(
-            slim ->
-                slim.withHiddenWidth(MIN_WIDTH).stack().multiplications()
-                    > draft.given().sizeLimit().maxMacs())
+    if (!draft.given().sizeLimit().isSet()) {
+      return false;
+    }
+    TrainingRun run = new DefinitionBuilder(draft).before(POLICY);
+    return slim(run)
+        .map(slim -> slim.withHiddenWidth(slim.channels() == 1 ? MIN_GREY_WIDTH : MIN_COLOUR_WIDTH))
+        .filter(narrowest -> !SizeLimit.of(run).holds(Footprint.of(run, narrowest)))
         .isPresent();
   }
 

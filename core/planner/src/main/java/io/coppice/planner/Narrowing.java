@@ -6,6 +6,7 @@ import static io.coppice.run.settings.Settings.POLICY;
 import static io.coppice.run.settings.Settings.WIDTH;
 import static io.coppice.run.settings.Settings.WIDTHS;
 
+import io.coppice.common.Numbers;
 import io.coppice.common.model.Weights;
 import io.coppice.engine.nn.AddedNormalisation;
 import io.coppice.engine.nn.Architecture;
@@ -29,7 +30,6 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.TrainingRun;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 
 /**
@@ -40,8 +40,8 @@ final class Narrowing {
 
   private static final String WIDEST = "no wider network fits the size limit";
 
-  /** The scales that are tried between the narrowest and the given network. */
-  private static final int STEPS = 1 << 14;
+  /** A network that uses this share of a limit gains little from the rest. */
+  private static final double NEARLY_ALL = 0.9;
 
   private static final int MIN_NEURONS = 8;
 
@@ -87,7 +87,7 @@ final class Narrowing {
         Settings.isSlim(run)
             ? Settings.MIN_WIDTH
             : Math.max(Settings.MIN_WIDTH, UnitPruning.minFeatures(given.classes()));
-    return largest(
+    return Numbers.largest(
         Math.min(least, usual),
         usual,
         width -> {
@@ -127,16 +127,12 @@ final class Narrowing {
   static LayerStack widest(TrainingRun run, Architecture given, boolean normalises) {
     Widths widths =
         new Widths(given.stack(), Math.max(MIN_NEURONS, UnitPruning.minFeatures(given.classes())));
-    double step = widths.fullScale() / STEPS;
-    int steps =
-        largest(
-            0,
-            STEPS,
-            count -> {
-              LayerStack layers = widths.at(count * step);
-              return fits(run, layers, () -> resized(given, layers, normalises));
-            });
-    return widths.at(steps * step);
+    SizeLimit limit = SizeLimit.of(run);
+    NetworkSize most =
+        new NetworkSize(
+            (long) (NEARLY_ALL * limit.maxBytes()), (long) (NEARLY_ALL * limit.maxMacs()));
+    return widths.widest(
+        layers -> fits(run, layers, () -> resized(given, layers, normalises)), most::holds);
   }
 
   private static Architecture resized(Architecture given, LayerStack layers, boolean normalises) {
@@ -156,20 +152,6 @@ final class Narrowing {
     return new NetworkSize(limit.maxBytes(), limit.maxMacs()).holds(layers)
         && (limit.maxBytes() == SizeLimit.UNLIMITED
             || limit.holds(Footprint.of(run, network.get())));
-  }
-
-  /** The largest number in a range that passes a test which all smaller ones pass, or the first. */
-  private static int largest(int first, int last, IntPredicate test) {
-    int found = first;
-    for (int high = last; found < high; ) {
-      int middle = Math.ceilDiv(found + high, 2);
-      if (test.test(middle)) {
-        found = middle;
-      } else {
-        high = middle - 1;
-      }
-    }
-    return found;
   }
 
   /** The file's own weights would be too small for layers with fewer inputs. */

@@ -7,6 +7,7 @@ import static io.coppice.run.settings.Settings.START_DENSITY;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
+import io.coppice.common.Numbers;
 import io.coppice.common.model.ParameterLayout;
 import io.coppice.common.user.UserError;
 import io.coppice.protocol.Role;
@@ -64,16 +65,14 @@ final class TrafficLimit {
       return;
     }
     draft.choose(POLICY, policy, "the unpruned run exceeds the traffic limit");
-    int low = 0;
-    for (int high = densities.length - 1; low < high; ) {
-      int middle = (low + high + 1) / 2;
-      chooseDensity.accept(densities[middle]);
-      if (need(draft, new DefinitionBuilder(draft).build()) <= limit) {
-        low = middle;
-      } else {
-        high = middle - 1;
-      }
-    }
+    int low =
+        Numbers.largest(
+            0,
+            densities.length - 1,
+            middle -> {
+              chooseDensity.accept(densities[middle]);
+              return need(draft, new DefinitionBuilder(draft).build()) <= limit;
+            });
     chooseDensity.accept(densities[low]);
     if (need(draft, new DefinitionBuilder(draft).build()) > whole) {
       leaveUnpruned(draft); // the masks of a tiny network cost more than they save

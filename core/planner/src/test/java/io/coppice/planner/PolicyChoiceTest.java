@@ -88,8 +88,8 @@ class PolicyChoiceTest {
     "table, none, probe, max-macs=500, none",
     "classes, none, probe, max-macs=1500, none",
     "number, none, probe, max-macs=500, none",
-    "series, none, probe, max-macs=8k, units",
-    "images, none, probe, max-macs=150k, units",
+    "series, none, probe, max-macs=8k, none",
+    "images, none, probe, max-macs=150k, none",
     ONNX + "cnn_padded.onnx, none, magnitude, max-macs=1G, none",
     NPZ + "convolutional.npz, none, magnitude, '', none",
     NPZ + "untrained.npz, none, probe, '', none",
@@ -155,7 +155,7 @@ class PolicyChoiceTest {
   @Test
   void theHintNamesANetworkThatADensityWouldReplace() {
     assertThat(plan("images", OPEN).pruningHint().orElseThrow())
-        .contains("With --model tiny --density 0.3");
+        .contains("With --model slim --density 0.3");
   }
 
   /** Only a test on a real Kubernetes would start this run. */

@@ -14,6 +14,7 @@ import io.coppice.engine.nn.InitialParameters;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.engine.nn.Shape;
 import io.coppice.learning.export.CompactModel;
+import io.coppice.learning.export.FoldedModel;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.learning.solve.ChannelSurgeon;
@@ -143,10 +144,10 @@ class SizeLimitDefaultsTest {
             "r".repeat(64),
             Integer.MAX_VALUE,
             Integer.MAX_VALUE,
-            run.architecture(),
+            FoldedModel.network(run.architecture()),
             run.loss(),
             run.dataSpec(),
-            weights,
+            FoldedModel.weights(run.architecture().stack(), weights),
             longestGuarantee(run),
             run.logitOffsets());
     TrainedModel rounded = SizeLimit.of(run.definition()).rounded(model);
@@ -187,6 +188,10 @@ class SizeLimitDefaultsTest {
         "model.network=lenet5 data.classes=[a,b,c] data.shares=[0.9,0.07,0.03]",
         "model.network=conv2 model.input=[1,8,8]",
         "model.network=conv4",
+        "model.network=lenet5 pruning.policy=units",
+        "model.network=slim pruning.policy=units",
+        OWN + "keras_bias.onnx",
+        OWN + "cnn_bypass.onnx",
         "model.network=logistic",
         "model.network=lenet5 pruning.policy=magnitude pruning.density=0.5",
         "privacy.epsilon=3 model.network=shallow data.classes=[a,b]" + COLUMNS,
@@ -243,12 +248,15 @@ class SizeLimitDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "max-size=20kB, tiny, none",
-    "max-size=5kB, tiny, units",
-    "max-macs=100k, tiny, units",
-    "'model.input=[3,32,32] max-size=30kB', tiny, none",
+    "max-size=20kB, slim, none",
+    "max-size=5kB, slim, none",
+    "max-macs=400k, slim, none",
+    "max-macs=50k, tiny, none",
+    "'model.input=[3,32,32] max-macs=400k', tiny, none",
+    "max-macs=100k pruning.policy=units, tiny, units",
+    "'model.input=[3,32,32] max-size=30kB', slim, none",
     "model.network=lenet5 max-size=1MB, lenet5, none",
-    "model.network=lenet5 max-size=50kB, lenet5, units"
+    "model.network=lenet5 max-size=50kB, lenet5, none"
   })
   void aNetworkThatFitsStaysDense(String settings, String network, String policy) {
     TrainingPlan run = define(settings + " rounds=50");
@@ -269,7 +277,7 @@ class SizeLimitDefaultsTest {
 
   @Test
   void aCutWastesLittleOfTheSizeLimit() throws IOException {
-    TrainingPlan run = define("model.network=lenet5 max-size=50kB");
+    TrainingPlan run = define("model.network=lenet5 max-size=50kB pruning.policy=units");
 
     assertThat(exported(run, lastMask(run, Mask.full(run.layout()))).bytes())
         .isBetween(45_000L, 50_000L);
@@ -284,7 +292,7 @@ class SizeLimitDefaultsTest {
 
   @Test
   void theSmallestSizeLimitLeavesNoBottleneck() {
-    String network = "model.network=conv2 model.input=[1,8,8] ";
+    String network = "model.network=conv2 pruning.policy=units model.input=[1,8,8] ";
     Matcher smallest =
         SMALLEST.matcher(catchThrowable(() -> define(network + "max-size=1kB")).getMessage());
 
@@ -294,7 +302,7 @@ class SizeLimitDefaultsTest {
 
   @Test
   void noLayerNearsItsMinimumWhileAnotherIsWide() {
-    assertThat(widths("model.network=conv2 model.input=[1,8,8] max-size=16kB"))
+    assertThat(widths("model.network=conv2 model.input=[1,8,8] max-size=16kB pruning.policy=units"))
         .zipSatisfy(
             List.of(16, 16, 32, 10),
             (width, least) -> assertThat(width).isGreaterThanOrEqualTo(least));
@@ -334,7 +342,7 @@ class SizeLimitDefaultsTest {
 
   @Test
   void aSeriesKeepsOrLowersItsSizeLimit() throws IOException {
-    TrainingPlan first = define("model.network=lenet5 max-size=50kB");
+    TrainingPlan first = define("model.network=lenet5 max-size=50kB pruning.policy=units");
     Mask cut = lastMask(first, Mask.full(first.layout()));
 
     TrainingPlan same = after(first, cut, "");
@@ -376,8 +384,8 @@ class SizeLimitDefaultsTest {
       value = {
         "max-size=50 | a size such as 50kB",
         "max-macs=0 | a number such as 200k",
-        "max-size=5kB rounds=5 | at least 8 rounds",
-        "max-size=5kB pruning.policy=probe | leave --pruning out",
+        "max-size=5kB rounds=5 pruning.policy=units | at least 8 rounds",
+        "model.network=logistic max-size=5kB pruning.policy=probe | leave --pruning out",
         "max-size=1MB model.file=src/test/resources/gru.npz model.network=mlp | or an ONNX file"
       })
   void aSizeLimitThatCannotWorkIsRefused(String settings, String sentence) {

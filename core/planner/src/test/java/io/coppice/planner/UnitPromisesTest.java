@@ -60,7 +60,7 @@ class UnitPromisesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"pruning.policy=units", "max-macs=40k"})
+  @ValueSource(strings = {"pruning.policy=units", "max-macs=40k pruning.policy=units"})
   void noCutEmptiesABranchOfABypass(String setting) {
     TrainingRun run = plan("cnn_bypass", setting).definition();
 

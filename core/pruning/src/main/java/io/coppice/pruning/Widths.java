@@ -2,12 +2,18 @@ package io.coppice.pruning;
 
 import static io.coppice.common.Preconditions.checkArgument;
 
+import io.coppice.common.Numbers;
 import io.coppice.engine.nn.LayerSpec;
 import io.coppice.engine.nn.LayerStack;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 
 /**
  * Narrows a network that has no trained weights yet. Its <em>widths</em> are the outputs of its
@@ -17,6 +23,9 @@ import java.util.List;
 public final class Widths {
 
   private static final int MIN_CHANNELS = 2;
+
+  /** The scales that are tried between the narrowest and the full network. */
+  private static final int STEPS = 1 << 14;
 
   private final LayerStack full;
   private final Units units;
@@ -79,24 +88,53 @@ public final class Widths {
                 }));
   }
 
-  /** The scale at which {@link #at} keeps all units. */
-  public double fullScale() {
-    return Math.sqrt(units.count());
+  /**
+   * The widest network that fits; if none does, the narrowest. Each layer keeps units in proportion
+   * to the root of its own, so wide layers lose most. Layers that are added together shrink alike.
+   *
+   * @param hasRoom whether a network leaves much of the limit unused, because one more unit of some
+   *     layer costs too much. The other layers then get more
+   */
+  public LayerStack widest(Predicate<LayerStack> fits, Predicate<LayerStack> hasRoom) {
+    double step = Math.sqrt(units.count()) / STEPS;
+    int[] counts = counts(step * Numbers.largest(0, STEPS, n -> fits.test(with(counts(step * n)))));
+    List<Units.Group> groups = units.groups();
+    Queue<Integer> growing =
+        new PriorityQueue<>(
+            Comparator.<Integer>comparingDouble(
+                    g -> counts[g] / Math.sqrt(groups.get(g).units().length))
+                .thenComparing(g -> g));
+    IntStream.range(0, counts.length).forEach(growing::add);
+    while (!growing.isEmpty() && hasRoom.test(with(counts))) {
+      int g = growing.remove();
+      if (++counts[g] <= groups.get(g).units().length && fits.test(with(counts))) {
+        growing.add(g);
+      } else {
+        counts[g]--;
+      }
+    }
+    return with(counts);
   }
 
-  /**
-   * The network in which a layer of U units keeps {@code scale} times the root of U, rounded up. So
-   * wide layers lose most. Layers that are added together shrink alike.
-   */
-  public LayerStack at(double scale) {
+  /** The units that each group keeps at a scale. */
+  private int[] counts(double scale) {
+    return units.groups().stream()
+        .mapToInt(
+            group -> {
+              int all = group.units().length;
+              int wanted = Math.max(least(group), (int) Math.ceil(scale * Math.sqrt(all)));
+              return group.fixed() ? all : Math.min(all, wanted);
+            })
+        .toArray();
+  }
+
+  private LayerStack with(int[] counts) {
     BitSet kept = new BitSet();
-    for (Units.Group group : units.groups()) {
-      int all = group.units().length;
-      int wanted = Math.max(least(group), (int) Math.ceil(scale * Math.sqrt(all)));
-      int count = group.fixed() ? all : Math.min(all, wanted);
+    for (int g = 0; g < counts.length; g++) {
+      int[] all = units.groups().get(g).units();
       // Spreads them evenly, because the units of a group may come from several joined branches.
-      for (int i = 0; i < count; i++) {
-        kept.set(group.units()[(int) ((long) i * all / count)]);
+      for (int i = 0; i < counts[g]; i++) {
+        kept.set(all[(int) ((long) i * all.length / counts[g])]);
       }
     }
     return units.only(units.inEachLayer(kept), full);

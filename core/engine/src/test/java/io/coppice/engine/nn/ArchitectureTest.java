@@ -110,7 +110,7 @@ class ArchitectureTest {
     assertThatThrownBy(() -> new Architecture("resnet", 1, 28, 28, 10))
         .hasMessage(
             "There is no network \"resnet\"; choose from conv1d, conv2, conv2-paper, conv4, lenet5, logistic,"
-                + " medium, mlp, resnet18, shallow, tabular, tiny, vgg11, vgg11-paper.");
+                + " medium, mlp, resnet18, shallow, slim, tabular, tiny, vgg11, vgg11-paper.");
   }
 
   @Test

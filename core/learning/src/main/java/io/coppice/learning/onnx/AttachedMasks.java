@@ -4,6 +4,7 @@ import static io.coppice.common.Numbers.floats;
 
 import io.coppice.learning.onnx.proto.TensorProto;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,7 @@ final class AttachedMasks {
   static Graph applied(Graph graph) {
     Map<String, TensorProto> constants = new LinkedHashMap<>(graph.constants());
     Map<String, Node> producers = graph.producers();
+    Map<String, String> renamed = new HashMap<>();
     List<Node> nodes = new ArrayList<>();
     for (Node node : graph.nodes()) {
       Node cast = producers.get(node.input(0));
@@ -31,9 +33,11 @@ final class AttachedMasks {
           && isPair(mask, weight)
           && !isTaken(name(weight), constants, producers)) {
         constants.put(name(weight), product(mask, weight));
-        nodes.add(node.replacedBy("Identity", List.of(name(weight))));
+        renamed.put(node.output(), name(weight));
       } else {
-        nodes.add(node);
+        nodes.add(
+            node.withInputs(
+                node.inputs().stream().map(name -> renamed.getOrDefault(name, name)).toList()));
       }
     }
     return graph.with(graph.output(), constants, nodes);

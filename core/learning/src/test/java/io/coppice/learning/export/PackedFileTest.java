@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import ai.onnxruntime.OrtEnvironment;
+import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -201,6 +202,38 @@ class PackedFileTest {
         .isEqualTo(Difference.WEIGHTS);
   }
 
+  /** Otherwise it would unpack them in every call. */
+  @Test
+  void onnxRuntimeUnpacksBitmapsWhileItLoadsTheFile() throws Exception {
+    Path file = write(lenet(0.2, Precision.INT8));
+    Path loaded = directory.resolve("loaded.onnx");
+    try (var options = new OrtSession.SessionOptions()) {
+      options.setOptimizedModelFilePath(loaded.toString());
+      OrtEnvironment.getEnvironment().createSession(file.toString(), options).close();
+    }
+
+    assertThat(parse(file).getGraph().getNodeList())
+        .extracting(NodeProto::getOpType)
+        .contains("NonZero");
+    assertThat(parse(loaded).getGraph().getNodeList())
+        .extracting(NodeProto::getOpType)
+        .doesNotContain("NonZero");
+  }
+
+  @Test
+  void aBitmapWithAnotherDeclaredShapeIsRefused() throws IOException {
+    assertRefused(
+            graph ->
+                graph
+                    .getValueInfoBuilder(0)
+                    .getTypeBuilder()
+                    .getTensorTypeBuilder()
+                    .getShapeBuilder()
+                    .getDimBuilder(1)
+                    .setDimValue(1))
+        .hasMessageContaining("packed weights are damaged");
+  }
+
   /** ONNX Runtime holds all these tensors at once while it loads a file. */
   @Test
   void unpackingComputesFewBytesPerWeight() throws Exception {
@@ -316,6 +349,7 @@ class PackedFileTest {
                   .setDims(0, weights / 8)
                   .setRawData(ByteString.copyFrom(new byte[weights / 8]));
               part(graph, "D").setInt64Data(1, 400_000);
+              graph.clearValueInfo();
               graph.getInitializerBuilderList().stream()
                   .filter(tensor -> tensor.getInt64DataList().equals(List.of(1L, 120L * 400)))
                   .forEach(end -> end.setInt64Data(1, weights));

@@ -96,7 +96,8 @@ class OnnxNetworkTest {
     assertThatThrownBy(() -> OnnxNetwork.read(file))
         .isInstanceOf(DataFormatException.class)
         .hasMessageStartingWith(file + ": ")
-        .hasMessageContaining(message);
+        .hasMessageContaining(message)
+        .hasMessageEndingWith("docs/pytorch.md shows how to train any other network.");
   }
 
   @Test

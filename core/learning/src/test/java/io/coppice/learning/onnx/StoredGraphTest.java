@@ -17,6 +17,7 @@ import io.coppice.learning.onnx.proto.TensorProto.DataType;
 import io.coppice.pruning.Units;
 import java.nio.file.Files;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -54,7 +55,10 @@ class StoredGraphTest {
         .isEqualTo(original.getGraph().getInput(0).getName());
     assertThat(exported.getGraph().getOutput(0).getName())
         .isEqualTo(original.getGraph().getOutput(0).getName());
-    assertThat(shapes(exported)).containsAllEntriesOf(shapes(original));
+    Map<String, List<Long>> given = new HashMap<>();
+    shapes(original)
+        .forEach((tensor, shape) -> given.put(tensor.replaceFirst("_(orig|mask)$", ""), shape));
+    assertThat(shapes(exported)).containsAllEntriesOf(given);
     assertThat(OnnxNetwork.of(exported).weights())
         .isEqualTo(Weights.ofNonZero(mask.layout(), parameters));
     for (int samples : new int[] {1, 5}) {
