@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.coppice.embedded.EmbeddedCluster;
+import io.coppice.learning.onnx.Ending;
+import io.coppice.learning.onnx.OnnxNetwork;
 import io.coppice.page.PageServer;
 import io.coppice.page.web.PageAccess;
 import io.coppice.protocol.log.EventLog;
@@ -17,6 +19,8 @@ import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.view.ResultChoice;
 import io.coppice.schemas.LogKeys;
 import io.coppice.schemas.Topic;
+import io.coppice.testing.Repository;
+import java.awt.image.BufferedImage;
 import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.InputStream;
@@ -28,6 +32,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -102,6 +107,7 @@ class PrunedRunTest {
             "demo",
             "--model=mlp",
             "--max-size=9kB",
+            "--pruning=units",
             "--agents=2",
             "--rounds=8",
             "--data=" + data,
@@ -122,6 +128,49 @@ class PrunedRunTest {
             CommandRun.output(
                 "model", "export", log, "--full-size", "--out=" + temporary.resolve("full.onnx")))
         .contains("This file does not fit --max-size 9kB");
+  }
+
+  @Test
+  void anUntrainedFileIsNarrowedAndItsExportReplacesIt() throws Exception {
+    Path data = temporary.resolve("images");
+    Random random = new Random(1);
+    for (int i = 0; i < 240; i++) {
+      BufferedImage image = new BufferedImage(9, 9, BufferedImage.TYPE_INT_RGB);
+      for (int pixel = 0; pixel < 81; pixel++) {
+        image.setRGB(pixel % 9, pixel / 9, random.nextInt(256) << 8 * (i % 3));
+      }
+      Path kind = Files.createDirectories(data.resolve("kind-" + i % 3));
+      ImageIO.write(image, "png", kind.resolve(i + ".png").toFile());
+    }
+    Path given = Repository.file("core/learning/src/test/resources/onnx/keras_bias.onnx");
+    String log = "--dir=" + temporary.resolve("log");
+    Path file = temporary.resolve("narrow.onnx");
+
+    String demo =
+        CommandRun.output(
+            "demo",
+            "--model=" + given,
+            "--max-macs=20k",
+            "--privacy",
+            "--agents=3",
+            "--partition=iid",
+            "--rounds=3",
+            "--data=" + data,
+            log);
+    CommandRun.output("model", "export", log, "--out=" + file);
+
+    assertThat(demo).contains("narrowed from the widths [16, 24]", "That fits --max-macs 20k.");
+    assertThat(CommandRun.output("predict", "--model=" + file, "--data=" + data))
+        .contains("ccuracy 1.0");
+    assertThat(CommandRun.output("audit", "verify", log, "--model=" + file))
+        .contains("is verified");
+    assertThat(temporary.resolve("narrow.onnx.card.html"))
+        .content()
+        .contains("narrowed from the widths [16, 24]");
+    OnnxNetwork export = OnnxNetwork.read(file);
+    assertThat(export.sampleShape()).containsExactly(9, 9, 3);
+    assertThat(export.ending()).isEqualTo(Ending.SOFTMAX);
+    assertThat(export.stack().parameterised()).hasSize(3);
   }
 
   /** The labels are random. An open run has no secret randomness, so this always ends alike. */

@@ -44,8 +44,8 @@ final class ImageDefaults {
   /**
    * Replaces the default LeNet-5 if the images are small, or the model must fit a device's limits.
    *
-   * <p>A LeNet-5 that meets all limits is kept if the user asks for pruning or for noise. The
-   * bundled demo also keeps it by default, to have something to prune.
+   * <p>A LeNet-5 that meets all limits is kept if the user asks for pruning. The bundled demo also
+   * keeps it by default, to have something to prune.
    */
   static void choose(RunDraft draft) {
     Overrides given = draft.given();
@@ -67,9 +67,9 @@ final class ImageDefaults {
     boolean suits = draft.facts().data().isPresent() && hasSmallImages(run) && !showsPruning;
     if (given.has(Settings.WIDTH)) {
       draft.choose(NETWORK, Architecture.SLIM, "it has a width");
-    } else if ((asksForPruning || draft.hasDifferentialPrivacy()) && fitsSizeLimit(draft)) {
+    } else if (asksForPruning && fitsSizeLimit(draft)) {
       return;
-    } else if (draft.cutsUnits() || draft.hasDifferentialPrivacy() || isTight(draft)) {
+    } else if (draft.cutsUnits() || isTight(draft)) {
       draft.choose(NETWORK, Architecture.TINY, "it learns small images with very few weights");
     } else if (suits || SizeLimit.of(run).isSet()) {
       draft.choose(NETWORK, Architecture.SLIM, "it learns small images with few weights");

@@ -72,6 +72,11 @@ final class Narrowing {
     }
   }
 
+  /** Whether this step has chosen the widths of all layers. No cut would leave less of them. */
+  static boolean isIn(RunDraft draft) {
+    return draft.isDecided(WIDTHS) || draft.isDecided(GIVEN_WIDTHS);
+  }
+
   /** Whether the run has a new network whose one width follows the size limit. */
   static boolean fitsByWidth(RunDraft draft, TrainingRun run) {
     return run.getModel() == null && Settings.hasWidth(run) && !draft.cutsUnits();

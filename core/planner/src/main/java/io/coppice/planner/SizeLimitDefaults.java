@@ -15,6 +15,7 @@ import io.coppice.protocol.RunDefinition;
 import io.coppice.pruning.Obstacle;
 import io.coppice.pruning.UnitMasks;
 import io.coppice.pruning.Units;
+import io.coppice.pruning.Widths;
 import io.coppice.run.Footprint;
 import io.coppice.run.ImportedNetwork;
 import io.coppice.run.SizeLimit;
@@ -27,6 +28,7 @@ import io.coppice.schemas.Loss;
 import io.coppice.schemas.TrainingRun;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -64,7 +66,7 @@ final class SizeLimitDefaults {
    * @param run a definition that is filled in up to the policy
    */
   static boolean needsCut(RunDraft draft, TrainingRun run) {
-    if (!SizeLimit.of(run).isSet() || Narrowing.fitsByWidth(draft, run)) {
+    if (!SizeLimit.of(run).isSet() || Narrowing.fitsByWidth(draft, run) || Narrowing.isIn(draft)) {
       return false;
     }
     Architecture network = TrainingPlan.architecture(run);
@@ -149,15 +151,16 @@ final class SizeLimitDefaults {
           "The model cannot fit %s; the smallest size limit that it can meet is %s.%s%s",
           sizeLimit.options(),
           sizeLimit.raisedTo(needed).options(),
-          smallest.map(SizeLimitDefaults::uncuttable).orElse(""),
-          remedy(draft, run, policy.name(), smallest.isPresent()));
+          uncuttable(
+              Narrowing.isIn(draft)
+                  ? new Widths(least, 1).obstacles()
+                  : smallest.map(Smallest::obstacles).orElse(Map.of())),
+          remedy(draft, run, policy.name(), smallest.isPresent() || Narrowing.isIn(draft)));
     }
   }
 
-  private static String uncuttable(Smallest smallest) {
-    return Obstacle.explain(smallest.obstacles()).stream()
-        .map(" "::concat)
-        .collect(Collectors.joining());
+  private static String uncuttable(Map<String, Obstacle> obstacles) {
+    return Obstacle.explain(obstacles).stream().map(" "::concat).collect(Collectors.joining());
   }
 
   private static String remedy(

@@ -176,6 +176,14 @@ class NarrowingTest {
   }
 
   @Test
+  void aLimitThatNoWidthMeetsIsRefusedWithOneThatDoes() {
+    assertThatThrownBy(() -> plan("model.network=lenet5 rounds=2 max-macs=1k"))
+        .hasMessageEndingWith("it can meet is --max-macs 50.7k.");
+    assertThat(widths(define("model.network=lenet5 rounds=2 max-macs=50.7k")))
+        .containsExactly(2, 2, 16, 16);
+  }
+
+  @Test
   void aDefinitionCannotWidenTheNetworkThatItNames() {
     TrainingRun run = plan(CONV2).definition();
     run.getArchitecture().setWidths(List.of(8, 10, 2049));

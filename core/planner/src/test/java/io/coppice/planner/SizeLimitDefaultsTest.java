@@ -267,11 +267,11 @@ class SizeLimitDefaultsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "privacy.epsilon=3 max-size=5MB, lenet5",
-    "privacy.epsilon=3 max-size=30kB, tiny",
+    "privacy.epsilon=3 max-size=5MB, slim",
+    "pruning.density=0.3 max-size=30kB, slim",
     "pruning.policy=units max-size=5MB, lenet5"
   })
-  void noiseAndPruningKeepTheUsualNetworkIfItFits(String settings, String network) {
+  void onlyPruningKeepsTheUsualNetworkIfItFits(String settings, String network) {
     assertThat(define(settings).architecture().network()).isEqualTo(network);
   }
 

@@ -10,6 +10,7 @@ import java.util.BitSet;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.function.Predicate;
@@ -114,6 +115,11 @@ public final class Widths {
       }
     }
     return with(counts);
+  }
+
+  /** By the name of a layer, why it keeps all its outputs. */
+  public Map<String, Obstacle> obstacles() {
+    return units.obstacles();
   }
 
   /** The units that each group keeps at a scale. */

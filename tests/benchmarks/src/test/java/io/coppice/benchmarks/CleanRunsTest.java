@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class CleanRunsTest {
 
   static Stream<Arguments> runs() {
-    return Stream.of("lenet5", "tiny", "mlp", "logistic")
+    return Stream.of("lenet5", "slim", "tiny", "mlp", "logistic")
         .flatMap(network -> Stream.of(5, 10, 20, 50, 100).map(n -> Arguments.of(network, n)));
   }
 

@@ -445,11 +445,11 @@ class DefinitionsTest {
           demo iid | small | training.server-optimiser=adam ; for adam, set algorithm=fedavg
           demo iid | small | agents.participants=2 ; leave agents.participants out, or set algorithm=fedavg
           demo iid | small | cost=measured ; does not use measured costs
-          demo iid | images | max-size=4kB pruning.density=0.3 ; to fit the size limit; leave pruning.density out
+          demo iid | images | max-size=4kB pruning.policy=units pruning.density=0.3 ; to fit the size limit; leave pruning.density out
           demo iid | images | pruning.max-density=0.3 ; or use --pruning prunefl
           start 3 OPTIONAL | small | max-size=1kB ; the smallest size limit that it can meet is --max-size
           check iid | photos | data.means=[1,1,1] data.deviations=[2,2,2] ; scales its pixels itself
-          start 3 OPTIONAL | none | pruning.policy=probe max-size=2kB ; leave --pruning out
+          start 3 OPTIONAL | none | model.network=logistic pruning.policy=probe max-size=2kB ; leave --pruning out
           start 3 OPTIONAL | small | - | pruning.policy=none pruning.density=0.3 ; or use --pruning probe
           start 4 REQUIRED | small | training.server-optimiser=plain ; or set algorithm to dpsgd
           """)
