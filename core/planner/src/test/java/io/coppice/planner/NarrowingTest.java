@@ -178,8 +178,8 @@ class NarrowingTest {
   @Test
   void aLimitThatNoWidthMeetsIsRefusedWithOneThatDoes() {
     assertThatThrownBy(() -> plan("model.network=lenet5 rounds=2 max-macs=1k"))
-        .hasMessageEndingWith("it can meet is --max-macs 50.7k.");
-    assertThat(widths(define("model.network=lenet5 rounds=2 max-macs=50.7k")))
+        .hasMessageEndingWith("it can meet is --max-macs 50.5k.");
+    assertThat(widths(define("model.network=lenet5 rounds=2 max-macs=50.5k")))
         .containsExactly(2, 2, 16, 16);
   }
 

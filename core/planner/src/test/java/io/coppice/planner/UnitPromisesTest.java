@@ -62,7 +62,7 @@ class UnitPromisesTest {
   @ParameterizedTest
   @ValueSource(strings = {"pruning.policy=units", "max-macs=40k pruning.policy=units"})
   void noCutEmptiesABranchOfABypass(String setting) {
-    TrainingRun run = plan("cnn_bypass", setting).definition();
+    TrainingRun run = plan("cnn_bypass", setting.split(" ")).definition();
 
     Mask mask = lastMask(run);
 
