@@ -160,8 +160,8 @@ class PrunedRunTest {
     CommandRun.output("model", "export", log, "--out=" + file);
 
     assertThat(demo).contains("narrowed from the widths [16, 24]", "That fits --max-macs 20k.");
-    assertThat(CommandRun.output("predict", "--model=" + file, "--data=" + data))
-        .contains("ccuracy 1.0");
+    assertThat(CommandRun.of("predict", "--model=" + file, "--data=" + data).err())
+        .contains("240 with a known label: accuracy 1.0000");
     assertThat(CommandRun.output("audit", "verify", log, "--model=" + file))
         .contains("is verified");
     assertThat(temporary.resolve("narrow.onnx.card.html"))
