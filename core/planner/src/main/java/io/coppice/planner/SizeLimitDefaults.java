@@ -54,7 +54,6 @@ final class SizeLimitDefaults {
         run.getPruning().setMaxParameterBytes(room);
         draft.choose(MAX_PARAMETER_BYTES, room, "the rest of the file is not weights");
       }
-
     } catch (IllegalArgumentException _) {
       // The network's layers are unknown, or do not fit the data. Validation reports that later.
     }

@@ -39,7 +39,8 @@ static int cp_span(const cp_axis *axis, int tap, int inputs, int outputs, int *f
   return *first * axis->stride + shift;
 }
 
-/* Each output reads `depth` channels: all of them, or those of its group. With `bits`, k has only the weights whose bit is set.
+/* Each output reads `depth` channels: all of them, or those of its group.
+ * With `bits`, k has only the weights whose bit is set.
  * A weight is applied at all places at once, so a pruned one costs a single test. */
 static void cp_convolve(const float *x, float *y, const cp_window *w, int depth, const cp_weight *k, const unsigned char *bits) {
   int width = w->in.columns, plane = w->in.rows * width, size = w->out.rows * w->out.columns;
