@@ -86,12 +86,13 @@ class Coalition:
                 f" {file.stat().st_size / 1000:.1f} kB; {microseconds(file):.1f} microseconds")
 
 
-def accuracies(run) -> list[float]:
+def accuracies(run: Program) -> list[float]:
     return [float(match[1]) for _, match in run.printed(ACCURACY)]
 
 
 def main(data: str, target: str, seeds: str, *runs: str) -> None:
-    Program.watch_memory = lambda _: None  # it would take a sixth of two cores
+    # Watching the memory would take a sixth of two cores.
+    Program.watch_memory = lambda _: None  # type: ignore[method-assign]
     folder = pathlib.Path(data).absolute()
     with Trial() as trial:
         if (folder / "train.parquet").exists():
