@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-import numpy as np
-
-from coppice._flower.app import AppTrainer, ClientApp, as_numpy, is_app
+from coppice._flower.app import AppTrainer, ClientApp, is_app
 from coppice._flower.client import WRAP, Config, FlowerTrainer, NumPyClient
+from coppice._operator import start
 from coppice._pipe.bridge import Bridge
 from coppice._pipe.child import Child
+from coppice._saving import compact, load_compact, save
+from coppice._tracking import OnRound, Round, Tracker
 from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 from coppice.reading import SimulatedRun, open_run
 from coppice.refused import Refused, SuspectModel
@@ -26,7 +27,9 @@ if TYPE_CHECKING:
 
     from coppice._torch.trainer import Test
 
-__all__ = ["Refused", "SuspectModel", "Table", "evaluate", "join", "open", "save", "simulate"]
+__all__ = [
+    "Refused", "Round", "SuspectModel", "Table", "compact", "evaluate", "join", "load_compact", "open", "save",
+    "simulate", "start"]
 
 open = open_run
 
@@ -54,6 +57,8 @@ def join(
         quorum: int | str | None = None,
         directory: str | os.PathLike[str] | None = None,
         proxy: str | None = None,
+        on_round: OnRound | None = None,
+        own_figures: bool = False,
 ) -> Arrays | None:
     """Trains a network together with others, on your own data. Takes part in all runs that fit the network.
 
@@ -93,6 +98,10 @@ def join(
             your update. "all" takes that back. Later starts remember it. By default, you are asked.
         directory: Keeps your key and your answers. By default, it is your name in the invitation.
         proxy: Such as http://user:password@proxy:3128, or "" for that of HTTPS_PROXY. Later starts remember it.
+        on_round: Gets a coppice.Round with each round's figures, as for a tracker. It is called in another thread, so
+            it must not use the model.
+        own_figures: Also gives on_round your training loss and the scores of test=. They can reveal something about
+            your data, so by default it gets only figures that all partners see.
 
     Returns:
         For a client, the weights as a list of NumPy arrays, in the order of the operator's file. Otherwise None.
@@ -109,8 +118,8 @@ def join(
     _check_one_process()
     if noise not in (None, "required", "optional"):
         raise Refused(f'noise is {noise!r}; it must be "required" or "optional".')
-    if trust_operator not in (None, True, False) or one_per_person not in (True, False):  # "no" would be true
-        raise Refused("trust_operator and one_per_person must be True or False.")
+    if trust_operator not in (None, True, False) or {one_per_person, own_figures} - {True, False}:  # "no" is true
+        raise Refused("trust_operator, one_per_person and own_figures must be True or False.")
     trainer = _trainer_for(model, data, loss, step, device, test, client, run_config, node_config, train)
     if fault := trainer.rehearse():
         raise Refused(f"You cannot take part: {fault}.")
@@ -118,12 +127,13 @@ def join(
     takes_few = open_runs or max_epsilon is not None or noise == "required"
     if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:
         too_few = f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}."
+    tracker = Tracker(on_round, tests=own_figures and trainer.tests_locally)
     with _restored_if_suspect(model):
-        return Bridge(trainer).serve(Child(
+        return Bridge(trainer, tracker, "own_" if own_figures else None).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
             ownLoop=train is not None or client is not None, buffers=list(trainer.buffers),
             identity=_identity(model, trainer), tooFew=too_few, noise=noise,
-            onePerPerson=bool(one_per_person),
+            onePerPerson=bool(one_per_person), **tracker.options,
             trustOperator=None if trust_operator is None else str(bool(trust_operator)),
             keeper=None if keeper is None else str(bool(keeper)), quorum=None if quorum is None else str(quorum),
             maxEpsilon=None if max_epsilon is None else str(max_epsilon), proxy="none" if proxy == "" else proxy))
@@ -147,8 +157,11 @@ def simulate(
         test: "Dataset[Any] | Test | None" = None,
         rounds: int | None = None,
         density: float | None = None,
+        max_macs: int | str | None = None,
+        example: "torch.Tensor | None" = None,
         settings: Mapping[str, Any] | None = None,
         directory: str | os.PathLike[str] | None = None,
+        on_round: OnRound | None = None,
 ) -> SimulatedRun:
     """Rehearses a private coalition on this machine, with the real protocol and checks. It asks no questions.
 
@@ -173,8 +186,13 @@ def simulate(
         density: The share of the trainable weights that pruning leaves, such as 0.3.
             Biases, embeddings and layers with weight_norm stay whole.
             It needs at least six rounds. By default, nothing is pruned.
+        max_macs: The most multiplications per answer, such as 2_000_000 or "2M". The run removes whole channels and
+            neurons until the network fits, and needs at least eight rounds. Then coppice.compact makes it smaller.
+        example: For max_macs, a batch of inputs, of which only the shape is used. By default, that of your samples.
         settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "probe"}.
         directory: A new directory for the log, which can reveal your data. By default, one in coppice-data.
+        on_round: Gets a coppice.Round with each round's figures, as for a tracker. It is called in another thread, so
+            it must not use the model.
 
     Returns:
         What coppice.open returns. Its figures have each round's scores, and its traffic has one partner's bytes.
@@ -185,7 +203,7 @@ def simulate(
         SuspectModel: A kind of Refused, if one partner's updates had a far larger norm than another's, or if the
             last model is no better than guessing, or scores far worse than the first.
     """
-    from coppice._simulation import Partner, Simulation, divided, kept_by_script, private_directory
+    from coppice._simulation import Partner, Simulation, divided, example_of, kept_by_script, private_directory
 
     _check_one_process()
     if not (train or loss or step):
@@ -197,10 +215,13 @@ def simulate(
     partners = {
         name: Partner(model, kept, functools.partial(_trainer_for, data=part, loss=loss, step=step, train=train))
         for name, part in parts.items()}
+    if max_macs is not None and example is None:
+        example = example_of(next(iter(parts.values())))
+    tracker = Tracker(on_round, tests=test is not None)
     with private_directory(directory) as home:
-        save(model, home / "network.npz")
-        return Simulation(model, partners, None if test is None else tester, has_own_loop=train is not None).play(
-            home, settings or {}, rounds=rounds, density=density)
+        save(model, home / "network.npz", None if max_macs is None else example)
+        return Simulation(model, partners, None if test is None else tester, train is not None, tracker).play(
+            home, settings or {}, rounds=rounds, density=density, max_macs=max_macs)
 
 
 def _check_one_process() -> None:
@@ -244,6 +265,7 @@ def evaluate(
         run_config: Config | None = None,
         node_config: Config | None = None,
         run: str | None = None,
+        on_round: OnRound | None = None,
 ) -> Arrays | None:
     """For the operator: tests the models of a run on your own data, until the run is finished.
 
@@ -263,6 +285,8 @@ def evaluate(
         run_config: For a ClientApp, values that differ from those in its pyproject.toml.
         node_config: For a ClientApp, such as {"partition-id": 0, "num-partitions": 3}.
         run: A run's id. By default, the newest run.
+        on_round: Gets a coppice.Round with each round's figures, as for a tracker. It is called in another thread, so
+            it must not use the model.
 
     Returns:
         For a client, the trained weights as a list of NumPy arrays. Otherwise None.
@@ -279,7 +303,9 @@ def evaluate(
         from coppice._torch.trainer import TorchTrainer
 
         trainer = TorchTrainer(model, None, device, test)
-    return Bridge(trainer).serve(Child("evaluate", directory=directory, run=run))
+    tracker = Tracker(on_round, tests=True)
+    return Bridge(trainer, tracker, "").serve(
+        Child("evaluate", directory=directory, run=run, tests=True, **tracker.options))
 
 
 def _trainer_for(
@@ -307,45 +333,3 @@ def _trainer_for(
     if train:
         return LoopTrainer(model, data, train, device, test)
     return SgdTrainer(model, data, loss, device, test, step)
-
-
-def save(model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str]) -> None:
-    """Writes the weights of a network, such as net.npz. The operator defines a run with them.
-
-    The file is compressed, so the zeros of a pruned network take little space.
-
-    Of frozen tensors, only names and digests are written. With them, partners check that they hold the same values.
-
-    Args:
-        model: A module, a state_dict, or a list of arrays. Only a module shows its embedding tables, which are then
-            never pruned. A client of Flower has its arrays in get_parameters({}); for a ClientApp, give its state_dict
-            or ArrayRecord.
-        file: The name must end with .npz.
-
-    Raises:
-        Refused: For any other kind of model or file.
-        OSError: If the file cannot be written.
-    """
-    if not os.fspath(file).endswith(".npz"):  # NumPy would silently add that ending
-        raise Refused(f"coppice.save writes NumPy's format, so the name {file} must end with .npz.")
-    if isinstance(model, list):
-        np.savez_compressed(file, *(np.asarray(array, np.float32) for array in model))
-    elif isinstance(model, Mapping):
-        named: dict[str, Any] = {
-            f"arr_{name}" if name.isdigit() else name: as_numpy(value).astype(np.float32)
-            for name, value in model.items()}
-        np.savez_compressed(file, **named)
-    elif not hasattr(model, "state_dict"):
-        raise Refused(f"A {type(model).__name__} is not a torch.nn.Module: give its weights as a list of arrays.")
-    else:
-        from coppice._torch.network import Network, check_in_memory
-
-        check_in_memory(model)
-        network = Network(model)
-        vector = network.vector()
-        arrays: dict[str, Any] = {
-            name: vector[network.slices[name]].reshape(shape) for name, shape in network.shapes().items()}
-        for name, digest in network.digests().items():
-            arrays[f"frozen:{name}"] = np.frombuffer(bytes.fromhex(digest), np.uint8)  # as WeightsFile.java reads it
-        arrays |= {f"embedding:{name}": np.ones(1, np.uint8) for name in network.embeddings()}
-        np.savez_compressed(file, **arrays)

@@ -22,10 +22,12 @@ from torch.optim.optimizer import Optimizer
 
 from coppice._pipe.bridge import Bridge, floats
 from coppice._pipe.child import Child, Message, Part
+from coppice._pipe.command import as_setting
 from coppice._privacy.allowed import AllowedSamples, Cohort, is_hugging_face, picked
 from coppice._privacy.randomness import Randomness, drawn, reseed
-from coppice._torch.network import Network
+from coppice._torch.network import Network, copied
 from coppice._torch.trainer import check_samples
+from coppice._tracking import Tracker
 from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Floats, Record, Trainer, has_epsilon
 from coppice.reading import Reader, SimulatedRun, Traffic
 from coppice.refused import Refused, SuspectModel
@@ -111,14 +113,8 @@ class Partner:
     """Has its own copy of the model, and its own state of the script's optimisers and schedulers."""
 
     def __init__(self, model: torch.nn.Module, kept: list[Any], trainer_of: Callable[..., Trainer]) -> None:
-        # Weight normalisation leaves derived tensors in a module, which deepcopy refuses.
-        memo: dict[int, Any] = {
-            id(value): value.detach() for module in model.modules() for value in vars(module).values()
-            if isinstance(value, torch.Tensor) and not value.is_leaf}
-        try:
-            own = copy.deepcopy(model, memo)
-        except (RuntimeError, TypeError) as e:
-            raise Refused(f"Each partner needs its own model, but copy.deepcopy(model) fails: {e}") from None
+        memo: dict[int, Any] = {}
+        own = copied(model, memo)
         memo |= {id(one): one for one in kept}
         self.states = [(one, copy.deepcopy(vars(one), memo)) for one in kept]
         with contextlib.redirect_stdout(io.StringIO()):  # the original model has had the same warnings
@@ -185,8 +181,13 @@ def private_directory(given: str | os.PathLike[str] | None) -> Iterator[Path]:
             path.chmod(0o700 if path.is_dir() else 0o600)
 
 
-def as_setting(value: Any) -> str:
-    return str(value).lower() if isinstance(value, (bool, np.bool_)) else str(value)
+def example_of(data: Any) -> torch.Tensor:
+    """A batch with the shape of a data set's inputs."""
+    sample = data[0]
+    first = sample[0] if isinstance(sample, (list, tuple)) else sample
+    if not isinstance(first, (torch.Tensor, np.ndarray)):
+        raise Refused("max_macs= needs the shape of your inputs: add a batch, as in example=torch.zeros(1, 3, 32, 32).")
+    return torch.zeros(1, *first.shape)
 
 
 class Simulation:
@@ -194,7 +195,9 @@ class Simulation:
 
     def __init__(
             self, model: torch.nn.Module, partners: dict[str, Partner], tester: Trainer | None, has_own_loop: bool,
+            tracker: Tracker,
     ) -> None:
+        self.tracker = tracker
         self.network = Network(model)
         self.partners = partners
         self.has_own_loop = has_own_loop
@@ -204,7 +207,7 @@ class Simulation:
         self.run: Record = {}
         self.weights: Floats | None = None
 
-    def play(self, directory: Path, settings: Mapping[str, Any], **options: float | None) -> SimulatedRun:
+    def play(self, directory: Path, settings: Mapping[str, Any], **options: float | str | None) -> SimulatedRun:
         """The directory has the initial weights. After any failure, the model has them again."""
         first = next(iter(self.partners.values())).bridge.trainer
         before = self.network.vector()
@@ -214,14 +217,14 @@ class Simulation:
                   " settings, build a new model for each call.", flush=True)
         print(f"Starting a host and {len(self.partners)} partners on this machine.", flush=True)
         try:
-            with Child(
+            with self.tracker, Child(
                     "simulate", directory=directory, partners=list(self.partners), tests=self.operator is not None,
-                    ownLoop=self.has_own_loop, buffers=list(first.buffers),
+                    ownLoop=self.has_own_loop, buffers=list(first.buffers), **self.tracker.options,
                     settings={key: as_setting(value) for key, value in settings.items()},
                     **{name: str(value) for name, value in options.items() if value is not None}) as child:
                 # PyTorch's first optimiser imports modules for seconds, so create one while Java starts.
                 Optimizer([torch.zeros(1)], {})
-                for message in child.messages():
+                for message in self.tracker.others(child):
                     self._take(child, evidence, *message)
         except BaseException:
             with contextlib.suppress(Refused):  # the failure may be that the script has changed the network
@@ -272,6 +275,8 @@ class Simulation:
         """When a partner begins a round, its traffic includes all of the round before."""
         if call["type"] == "train" and call["to"] == next(iter(self.partners)):
             self.rounds.setdefault(call["round"] - 1, {}).update(sent=call["sent"], received=call["received"])
+            self.tracker.note_loss(call, reply)
         elif call["type"] == "test":
             scores = {f"test_{name}" if name in OWN_FIGURES else name: value for name, value in reply["named"].items()}
             self.rounds.setdefault(call["round"], {}).update(scores, density=call["density"])
+            self.tracker.note_scores(call["run"], call["round"], reply["named"])

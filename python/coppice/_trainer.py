@@ -60,7 +60,7 @@ class Trained:
     delta: Floats  # the change of all parameters; with differential privacy, in whole numbers
     gradients: Floats  # summed over the steps, also those of pruned parameters; empty unless they are needed
     loss: float | None
-    seen_loss: float | None = None  # the mean of what a loop has called backward() on; it may be scaled
+    seen_loss: float | None = None  # the mean of what a loop has called backward() on
 
 
 class Judged(NamedTuple):

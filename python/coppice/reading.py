@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from coppice._pipe.bridge import floats
 from coppice._pipe.child import Child, Message
+from coppice._pipe.command import command
+from coppice._saving import compact, save
+from coppice._tracking import OnRound, Tracker
 from coppice._trainer import Record, figures
 from coppice.refused import Refused
 from coppice.table import Table, encode
@@ -47,6 +50,7 @@ class OpenedRun:
         self.odds = odds
         self.definition = definition
         self.id = str(definition["runId"])
+        self._started: tuple[torch.nn.Module | None, torch.Tensor | None] = None, None  # by coppice.start
 
     def __repr__(self) -> str:
         return f"run {self.id}"
@@ -145,6 +149,62 @@ class OpenedRun:
             Refused: Unless the run was opened in a partner's directory.
         """
         self.reader.read("accept", run=self.id)
+
+    def follow(self, on_round: OnRound | None = None) -> None:
+        """Shows the run's rounds until it is finished. Ctrl-C leaves the run running, and you can follow it again.
+
+        Args:
+            on_round: Gets a coppice.Round for each round, from the first one. It is called in another thread.
+
+        Raises:
+            Refused: If the run cannot finish, or the host does not answer.
+        """
+        tracker = Tracker(on_round)
+        try:
+            with tracker, Child("follow", directory=self.reader.directory, run=self.id, **tracker.options) as child:
+                list(tracker.others(child))
+        except KeyboardInterrupt:
+            print(f"Run {self.id} continues. To follow it again, call follow().", flush=True)
+            raise
+
+    def finish(self) -> None:
+        """For the operator: ends the run before its last round, as 'coppice run finish' does.
+
+        Raises:
+            Refused: If the run is finished already, or the host does not answer.
+        """
+        command(self.reader.directory, "run", "finish", self.id)
+
+    def export(
+            self, file: str | os.PathLike[str], model: "torch.nn.Module | None" = None,
+            example: "torch.Tensor | None" = None) -> None:
+        """Writes the run's model, such as model.onnx. An ONNX file lacks the channels that the run has removed.
+
+        A script's network gets the newest weights. For any other, this is the operator's 'coppice model export'.
+
+        Args:
+            file: As for coppice.save.
+            model: A script's network. It stays as it is. By default, the one that coppice.start got.
+            example: A batch of its inputs, for an .onnx file. By default, the one that coppice.start got.
+
+        Raises:
+            Refused: If an argument is missing, or as for load.
+        """
+        theirs = self.definition["model"]
+        if not theirs or theirs["onnx"] or theirs["builtIn"]:
+            command(self.reader.directory, "model", "export", self.id, f"--out={os.fspath(file)}")
+            return
+        model = self._started[0] if model is None else model
+        example = self._started[1] if example is None else example
+        if model is None:
+            raise Refused(f"Only your script can compute the network of run {self.id}: give its module as model=.")
+        from coppice._torch.graph import plain_copy
+
+        self.load(own := plain_copy(model))
+        is_onnx = os.fspath(file).endswith(".onnx")
+        if is_onnx and theirs["graph"] and example is not None:
+            own = compact(own, example)
+        save(own, file, example if is_onnx else None)
 
 
 class Traffic(NamedTuple):

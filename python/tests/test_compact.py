@@ -2,9 +2,11 @@
 
 import copy
 
+import pytest
 import torch
 from torch import nn
 
+import coppice
 from coppice._torch.compact import without_cut_units
 
 
@@ -55,7 +57,7 @@ def test_small_model_trains_the_same() -> None:
     torch.manual_seed(1)
     model, inputs = Block(), torch.randn(6, 1, 6, 6)
     small = without_cut_units(model, masked(model), inputs)
-    assert small and small.model.head.weight.shape == (3, 5 * 36)
+    assert small.model.head.weight.shape == (3, 5 * 36)
     whole = copy.deepcopy(model)
     train(small.model, inputs)
     train(whole, inputs)
@@ -66,12 +68,35 @@ def test_small_model_trains_the_same() -> None:
                 value.flatten(), expected[name].flatten()[small.places[name]], rtol=1e-4, atol=1e-5)
 
 
-def test_models_that_cannot_shrink_stay_as_they_are() -> None:
+def test_models_that_cannot_shrink_are_refused() -> None:
     class Fixed(Block):
         def forward(self, images: torch.Tensor) -> torch.Tensor:
             return super().forward(images) + self.narrow.weight.view(8 * 16).sum()
 
     model, inputs = Fixed(), torch.randn(6, 1, 6, 6)
-    assert without_cut_units(model, masked(model), inputs) is None
-    full = {name: torch.ones_like(value, dtype=torch.bool) for name, value in model.state_dict().items()}
-    assert without_cut_units(model, full, inputs) is None
+    with pytest.raises(coppice.Refused, match="fails after layer head"):
+        without_cut_units(model, masked(model), inputs)
+
+
+def test_the_small_module_is_an_ordinary_one_and_its_checkpoint_loads(device: str) -> None:
+    model, inputs = Block(), torch.randn(6, 1, 6, 6, device=device)
+    masked(model)
+    train(model.to(device), inputs)
+    before = copy.deepcopy(model.state_dict())
+    small = coppice.compact(torch.nn.DataParallel(model), inputs)
+    torch.testing.assert_close(model.state_dict(), before)
+    torch.testing.assert_close(small.eval()(inputs), model.eval()(inputs), atol=1e-2, rtol=1e-2)
+    assert repr(small.depthwise) == repr(nn.Conv2d(6, 6, 3, padding=1, groups=6))
+    assert (small.wide.in_channels, small.wide_norm.num_features, small.head.in_features) == (5, 6, 180)
+
+    loaded = coppice.load_compact(Block().to(device), small.state_dict())
+    assert repr(loaded) == repr(small) and torch.equal(loaded.eval()(inputs), small(inputs))
+    with pytest.raises(coppice.Refused, match="no tensor 'weight'"):
+        coppice.load_compact(nn.Linear(1, 1), small.state_dict())
+
+
+def test_single_pruned_weights_make_no_smaller_module() -> None:
+    model = nn.Sequential(nn.Linear(4, 8), nn.ReLU(), nn.Linear(8, 3))
+    model[0].weight.data[0] = 0
+    with pytest.raises(coppice.Refused, match="layer 2 still reads"):
+        coppice.compact(model, torch.zeros(1, 4))

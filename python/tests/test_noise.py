@@ -15,12 +15,12 @@ from coppice._torch.sgd import SgdTrainer
 NOISY = {"privacy": {"epsilon": 8}, "training": {"classWeights": False}}
 
 
-def test_every_record_adds_a_limited_part_of_its_own() -> None:
+def test_every_record_adds_a_limited_part_of_its_own(device: str) -> None:
     torch.manual_seed(1)
     model = torch.nn.Sequential(torch.nn.Linear(4, 8), torch.nn.LayerNorm(8), torch.nn.ReLU(), torch.nn.Linear(8, 3))
     inputs, targets = samples(6).tensors
     inputs = inputs * torch.tensor([1, 1, math.nan, 1e30, 1e3, 1]).view(-1, 1)
-    whole = SgdTrainer(model, TensorDataset(inputs, targets), cross_entropy, "cpu", None)
+    whole = SgdTrainer(model, TensorDataset(inputs, targets), cross_entropy, device, None)
     asked = work(whole.network, mask=np.arange(len(whole.network)) % 3 > 0, sensitivity=1000.0)
     parts = []
     for i in range(6):

@@ -35,8 +35,8 @@ def work(model: Network, **changes: object) -> Work:
     return Work(**{**values, **changes})  # type: ignore[arg-type]
 
 
-def test_training_changes_only_active_weights() -> None:
-    trainer = SgdTrainer(network(), samples(), cross_entropy, "cpu", samples(30))
+def test_training_changes_only_active_weights(device: str) -> None:
+    trainer = SgdTrainer(network(), samples(), cross_entropy, device, samples(30))
     mask = np.arange(len(trainer.network)) % 2 == 0
     start = np.where(mask, trainer.network.vector(), np.float32(0))
     before = trainer.test(start)
@@ -54,14 +54,14 @@ def test_scripts_may_have_switched_gradients_off() -> None:
         assert trainer.train(work(trainer.network)).delta.any()
 
 
-def test_step_may_take_any_batch() -> None:
+def test_step_may_take_any_batch(device: str) -> None:
     data = [{"values": values, "wanted": wanted} for values, wanted in samples()]
 
     def step(model: torch.nn.Module, batch: dict[str, torch.Tensor]) -> torch.Tensor:
         return cross_entropy(model(batch["values"]), batch["wanted"])
 
-    pairs = SgdTrainer(network(), samples(), cross_entropy, "cpu", samples())
-    other = SgdTrainer(network(), data, None, "cpu", data, step)  # type: ignore[arg-type]
+    pairs = SgdTrainer(network(), samples(), cross_entropy, device, samples())
+    other = SgdTrainer(network(), data, None, device, data, step)  # type: ignore[arg-type]
     found = [trainer.train(work(trainer.network)) for trainer in (pairs, other)]
     assert np.array_equal(found[0].delta, found[1].delta)
     tested = [trainer.test(trainer.network.vector()) for trainer in (pairs, other)]

@@ -7,6 +7,7 @@ import numpy as np
 
 from coppice._pipe.child import Child, Message, Part
 from coppice._pipe.terminal import read_answer
+from coppice._tracking import Tracker
 from coppice._trainer import Arrays, ChangedError, Floats, Record, Tested, Trainer, Work
 from coppice.refused import Refused, SuspectModel
 
@@ -14,8 +15,11 @@ from coppice.refused import Refused, SuspectModel
 class Bridge:
     """One call of coppice.join or coppice.evaluate. Its counterpart is ScriptTrainer.java."""
 
-    def __init__(self, trainer: Trainer) -> None:
+    def __init__(self, trainer: Trainer, tracker: Tracker | None = None, prefix: str | None = None) -> None:
+        """The tracker gets the script's own figures only if they have a prefix, which may be empty."""
         self.trainer = trainer
+        self.tracker = tracker or Tracker()
+        self.prefix = prefix
         self.forks: dict[str, Trainer] = {}  # by run
         self.definitions: Record = {}
         self.tested_locally: set[str] = set()  # the runs whose scores only this script sees
@@ -25,9 +29,16 @@ class Bridge:
 
     def serve(self, child: Child) -> Arrays | None:
         """Returns what the trainer makes of the weights that the child has handed over."""
+        with self.tracker:
+            run, parameters = self._weights(child)
+            self._show_scores(run, "of the final model", parameters, self.tracker.newest.get(run, -1))
+        print(f"You have the weights of run {run}.", flush=True)
+        return self.forks[run].finish(parameters)
+
+    def _weights(self, child: Child) -> tuple[str, Floats]:
         try:
             with child:
-                for message in child.messages():
+                for message in self.tracker.others(child):
                     self._take(child, *message)
         except SuspectModel:
             raise
@@ -42,10 +53,7 @@ class Bridge:
             if self.asking:
                 self.asking.join()  # leaves the terminal to the script
         assert self.result
-        run, parameters = self.result
-        self._show_scores(run, "of the final model", parameters)
-        print(f"You have the weights of run {run}.", flush=True)
-        return self.forks[run].finish(parameters)
+        return self.result
 
     def _take(self, child: Child, fields: Record, arrays: list[Part]) -> None:
         def ask() -> None:
@@ -62,8 +70,12 @@ class Bridge:
             case "weights":
                 self.result = fields["run"], floats(arrays[0])
             case _:
-                fields, arrays = self._reply(fields, arrays)
-                child.send({"type": "reply", **fields}, *arrays)
+                reply, arrays = self._reply(fields, arrays)
+                child.send({"type": "reply", **reply}, *arrays)
+                if self.prefix is not None and fields["type"] == "train":
+                    self.tracker.note_loss(fields, reply)
+                elif self.prefix is not None and fields["type"] == "test":
+                    self.tracker.note_scores(fields["run"], fields["round"], reply.get("named", {}), self.prefix)
 
     def _reply(self, call: Record, arrays: list[Part]) -> Message:
         """A failure does not end the script at once, because the others may need its keeper."""
@@ -119,7 +131,7 @@ class Bridge:
         """The bitmap of the pruned parameters lacks its trailing zeros."""
         run, number = call["run"], call["round"]
         if number % self.definitions[run]["evaluation"]["every"] == 0:
-            self._show_scores(run, f"before round {number}", parameters)
+            self._show_scores(run, f"before round {number}", parameters, number - 1)
         bitmap = np.frombuffer(bytes(pruned).ljust(len(parameters) // 8 + 1, b"\0"), np.uint8)
         mask = np.unpackbits(~bitmap, count=len(parameters), bitorder="little").view(bool)
         trained = self.forks[run].train(Work(
@@ -128,15 +140,19 @@ class Bridge:
         return {"loss": trained.loss, "seenLoss": trained.seen_loss}, [
             np.asarray(vector, "<f4").view(np.uint8).data for vector in (trained.delta, trained.gradients)]
 
-    def _show_scores(self, run: str, when: str, parameters: Floats) -> None:
+    def _show_scores(self, run: str, when: str, parameters: Floats, after: int) -> None:
         """Tests a model that the run does not ask about. Not even a failure reaches the child process."""
         if run in self.tested_locally:
+            tested = None
             try:
-                print(f"Your test {when}: {self.forks[run].test(parameters)} ({run})", flush=True)
+                tested = self.forks[run].test(parameters)
+                print(f"Your test {when}: {tested} ({run})", flush=True)
             except Refused as e:
                 print(f"Your test {when} has failed. {e}", flush=True)
             except Exception:
                 print(f"Your test {when} has failed:\n{traceback.format_exc()}", end="", flush=True)
+            if self.prefix is not None:
+                self.tracker.note_scores(run, after, tested.scores() if tested else {}, self.prefix)
 
 
 def prepared(original: Trainer, definition: Record, trains: bool) -> Trainer:

@@ -23,7 +23,7 @@ from typing import Any
 from coppice._trainer import Record
 from coppice.refused import Refused
 
-PROTOCOL = 5  # a clone may be newer than its build
+PROTOCOL = 6  # a clone may be newer than its build
 NUMBER = struct.Struct(">i")
 
 DIAGNOSTICS = logging.getLogger("coppice.diagnostics")

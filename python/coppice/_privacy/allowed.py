@@ -35,7 +35,7 @@ class Cohort:
         self.indices: npt.NDArray[np.int64] = np.array(indices)
         self.hashed = hashed
         self.identity = id(data), len(data), self.indices.tobytes(), hashed.known if hashed else None
-        self.marks = torch.zeros(len(indices), dtype=torch.uint8)
+        self.marks = torch.zeros(len(indices), dtype=torch.uint8, device="cpu")
         self.marks.share_memory_()  # type: ignore[no-untyped-call]  # a loader's workers set them, too
         self.was_read = False
         self.edited: Any = None  # a copy of the data set, once the function has set an attribute such as transform

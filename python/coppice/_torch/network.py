@@ -1,6 +1,7 @@
 """Divides the state of a PyTorch module into what travels between the partners, and what all must hold already."""
 
 import contextlib
+import copy
 import hashlib
 from collections.abc import Iterator
 from typing import Any
@@ -9,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 import torch
 from torch import nn
+from torch.utils.weak import WeakIdKeyDictionary
 
 from coppice._trainer import SUFFIXES, Flags, Floats, Record
 from coppice.refused import Refused
@@ -19,6 +21,8 @@ Tensors = dict[str, torch.Tensor]
 WEIGHT_NORM = ("weight_g", "weight_v", "weight.original0", "weight.original1")
 
 SAME_VERSIONS = "libraries may rename tensors, so use the operator's code and library versions"
+
+OWN_MEMORY = WeakIdKeyDictionary()  # by buffer, memory that no sample shares
 
 
 class Network:
@@ -48,6 +52,10 @@ class Network:
         if not self.parameters():
             raise Refused("The model has no parameters to train.")
         self._place()
+        for module in model.modules():
+            if isinstance(module, nn.modules.batchnorm._NormBase):  # these only change their buffers in place
+                for value in module.buffers():
+                    OWN_MEMORY[value] = value.data
 
     def _plain(self, name: str) -> str:
         """A name without the parts that DataParallel and torch.compile add."""
@@ -195,8 +203,31 @@ class Network:
                 value = self.tensors[name]
                 if isinstance(value, nn.Parameter):
                     value.copy_(part)
-                else:  # an assigned buffer may share its memory with a sample
-                    value.data = part.to(value, copy=True)
+                else:
+                    assign(value, part)
+        torch.clear_autocast_cache()  # it has the earlier weights, if the script calls us within autocast
+
+
+def assign(buffer: torch.Tensor, values: torch.Tensor) -> None:
+    """Keeps a buffer's address, because a captured CUDA graph writes to it. But a module may have assigned a sample to
+    the buffer, so that first gets memory of its own."""
+    own = OWN_MEMORY.get(buffer)  # type: ignore[no-untyped-call]
+    if own is not None and own.data_ptr() == buffer.data_ptr() and buffer.shape == values.shape:
+        buffer.data.copy_(values)
+    else:
+        buffer.data = OWN_MEMORY[buffer] = values.to(buffer, copy=True)
+
+
+def copied(model: nn.Module, memo: dict[int, Any] | None = None) -> nn.Module:
+    """Like copy.deepcopy, which refuses the derived tensors that weight normalisation leaves in a module."""
+    memo = {} if memo is None else memo
+    memo |= {
+        id(value): value.detach() for module in model.modules() for value in vars(module).values()
+        if isinstance(value, torch.Tensor) and not value.is_leaf}
+    try:
+        return copy.deepcopy(model, memo)
+    except (RuntimeError, TypeError) as e:
+        raise Refused(f"Coppice needs a copy of your model, but copy.deepcopy(model) fails: {e}") from None
 
 
 def check_in_memory(model: nn.Module) -> None:

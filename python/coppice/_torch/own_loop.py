@@ -131,21 +131,30 @@ class LoopTrainer(TorchTrainer):
 
 @contextlib.contextmanager
 def seen_losses() -> Iterator[list[torch.Tensor]]:
-    """Collects each number that backward() is called on. PyTorch has no hook for that."""
+    """Collects each number that backward() is called on, without a GradScaler's factor. PyTorch has no hook for it."""
     losses: list[torch.Tensor] = []
     backward: Callable[..., None] = torch.autograd.backward
+    scaler: Any = getattr(torch.amp, "GradScaler", torch.cuda.amp.GradScaler)
+    scale = scaler.scale
+
+    def scaling(own: Any, outputs: Any) -> Any:
+        scaled = scale(own, outputs)
+        if isinstance(scaled, torch.Tensor):
+            vars(scaled)["unscaled"] = outputs.detach()
+        return scaled
 
     def noting(tensors: Any, *arguments: Any, **options: Any) -> None:
         if isinstance(tensors, torch.Tensor) and tensors.numel() == 1:
-            loss = tensors.detach().float().reshape(())  # stays on the device, so that no step waits for a GPU
+            # It stays on the device, so that no step waits for a GPU. A compiled step reuses the original's memory.
+            loss = vars(tensors).get("unscaled", tensors).detach().float().reshape(()).clone()
             losses.append(loss.to(losses[0].device) if losses else loss)
         backward(tensors, *arguments, **options)
 
-    torch.autograd.backward = noting
+    torch.autograd.backward, scaler.scale = noting, scaling
     try:
         yield losses
     finally:
-        torch.autograd.backward = backward
+        torch.autograd.backward, scaler.scale = backward, scale
 
 
 def as_loss(returned: Any) -> float | None:

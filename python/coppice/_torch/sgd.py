@@ -1,5 +1,6 @@
 """Trains with loss= or step=. The run says how: all agents train by the same rules."""
 
+import contextlib
 import itertools
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -11,11 +12,12 @@ import torch
 from torch.utils.data import Dataset, default_collate
 
 from coppice._privacy.anonymity import Anonymity
+from coppice._privacy.indices import CheckedIndices, check_usable
 from coppice._privacy.randomness import Randomness
 from coppice._privacy.samples import content
 from coppice._torch.compact import without_cut_units
 from coppice._torch.metrics import answers, judged, loss_of_mean, middle
-from coppice._torch.network import Network, Tensors, keeping_modes
+from coppice._torch.network import Network, Tensors, assign, keeping_modes
 from coppice._torch.trainer import Test, TorchTrainer, check_samples, is_function
 from coppice._trainer import NEEDS_CLASSES, NO_VALUES, Flags, Floats, Record, Tested, Trained, Work, has_epsilon
 from coppice.refused import Refused
@@ -133,7 +135,7 @@ class SgdTrainer(TorchTrainer):
             raise ValueError(f"The model cannot compute {described}: {str(e).rstrip('.')}. {NEEDS_LOOP}") from e
         for name, buffer in model.named_buffers():
             if name in statistics and buffer.shape == statistics[name].shape:
-                buffer.data = statistics[name]
+                assign(buffer, statistics[name])
         if any(value.grad is not None for value in self.network.parameters().values()):
             raise Refused("Your step must only return the loss: leave out backward() and the optimiser, or use train=.")
         if not isinstance(loss, torch.Tensor) or loss.numel() != 1:
@@ -212,12 +214,15 @@ class SgdTrainer(TorchTrainer):
                 self.load(work.parameters)  # a network may change itself while it computes
                 randomness.seed(work.round, b"")  # reading a sample may augment it
                 randomness.seed(work.round, content(self.data[sample]))
-                gradients, loss = self.run_steps(
-                    self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
+                with contextlib.nullcontext() if self.device.type == "cpu" else CheckedIndices():
+                    gradients, loss = self.run_steps(
+                        self.network, [self.batch([sample], self.data)], 0, active, work.class_weights)
+                joined = self.network.joined(gradients)  # a GPU reports its errors only now
             except Exception as e:  # a failure would show that this record is here
+                check_usable(self.device)
                 reason = f"sample {sample} fails with {e!r}"
                 continue
-            gradient = np.where(work.mask, self.network.joined(gradients), 0).astype(np.float64)
+            gradient = np.where(work.mask, joined, 0).astype(np.float64)
             length = float(np.linalg.norm(gradient))
             if np.isfinite(length):
                 numbers -= (gradient * (MARGIN * sensitivity / max(1, length))).astype(np.int64)  # towards 0
@@ -254,17 +259,18 @@ class SgdTrainer(TorchTrainer):
         if work.needs_gradients or self.step or work.mask.all():
             return self.network, slice(None)
         if self.small is None or not np.array_equal(self.small[0], work.mask):
-            inputs, _ = self.batch(range(min(2, self.samples)), self.data)
-            found = without_cut_units(self.network.model, self.network.split(torch.from_numpy(work.mask)), inputs)
-            if found is None:
-                self.small = work.mask, self.network, slice(None)
-            else:
-                network = Network(found.model)
-                places = [
-                    self.network.slices[name].start + (
-                        found.places[name].numpy() if name in found.places else np.arange(value.numel()))
-                    for name, value in network.tensors.items()]
-                self.small = work.mask, network, np.concatenate(places)
+            self.small = work.mask, self.network, slice(None)
+            active = self.network.split(torch.from_numpy(work.mask))
+            if any(part.dim() > 1 and not part.flatten(1).any(1).all() for part in active.values()):
+                inputs, _ = moved(self.batch(range(min(2, self.samples)), self.data), torch.device("cpu"))
+                with contextlib.suppress(Refused):  # then the whole network trains
+                    found = without_cut_units(self.network.model, active, inputs)
+                    network = Network(found.model)
+                    places = [
+                        self.network.slices[name].start + (
+                            found.places[name].numpy() if name in found.places else np.arange(value.numel()))
+                        for name, value in network.tensors.items()]
+                    self.small = work.mask, network, np.concatenate(places)
         return self.small[1:]
 
     @torch.enable_grad()

@@ -1,8 +1,9 @@
 """What all ways of training a PyTorch network share: its weights, its data, and the checks after a round."""
 
+import contextlib
 import copy
 import inspect
-from collections.abc import Callable, Mapping, Sequence, Sized
+from collections.abc import Callable, Iterator, Mapping, Sequence, Sized
 from typing import Any, TypeVar
 
 import numpy as np
@@ -11,7 +12,16 @@ from torch.utils.data import DataLoader, Dataset, IterableDataset, TensorDataset
 
 from coppice._privacy.anonymity import Anonymity
 from coppice._privacy.samples import HashedSamples
-from coppice._torch.network import Network, Tensors, check_in_memory, differing, frozen_fault, is_cache, keeping_modes
+from coppice._torch.network import (
+    Network,
+    Tensors,
+    assign,
+    check_in_memory,
+    differing,
+    frozen_fault,
+    is_cache,
+    keeping_modes,
+)
 from coppice._trainer import NEEDS_CLASSES, Floats, Record, Tested, Trained, Work
 from coppice.refused import Refused
 from coppice.table import Table, encode
@@ -47,6 +57,17 @@ def has_nan(sample: Any) -> bool:
 
 def is_function(test: Any) -> bool:
     return callable(test) and not isinstance(test, Sized)
+
+
+@contextlib.contextmanager
+def without_autocast_cache() -> Iterator[None]:
+    """If the script calls us within torch.autocast, all steps would compute with the weights of the first one."""
+    was_enabled = torch.is_autocast_cache_enabled()
+    torch.set_autocast_cache_enabled(False)
+    try:
+        yield
+    finally:
+        torch.set_autocast_cache_enabled(was_enabled)
 
 
 class TorchTrainer:
@@ -121,7 +142,7 @@ class TorchTrainer:
     def load(self, parameters: Floats) -> None:
         self.network.load(parameters)
         for name, value in self.network.local_buffers().items():
-            value.data = self.local.get(name, value).to(value, copy=True)
+            assign(value, self.local.get(name, value))
 
     def rehearse(self) -> None:
         """The constructor has tried everything that needs no run."""
@@ -174,7 +195,8 @@ class TorchTrainer:
         return frozen_fault(self.frozen, model)
 
     def train(self, work: Work) -> Trained:
-        trained = self.train_on(work)
+        with without_autocast_cache():
+            trained = self.train_on(work)
         self.network.model.zero_grad()  # frees a model's worth of memory between rounds
         self.hashed.has_changed = False
         self.local = self.local_buffers()

@@ -35,11 +35,15 @@ def test_the_first_script_of_the_guide(root: Path, monkeypatch: pytest.MonkeyPat
     monkeypatch.setenv("NO_PROXY", "")
     monkeypatch.setenv("no_proxy", "")
     script: dict[str, Any] = {}
-    exec(re.findall(r"```python\n(.*?)```", (root / "docs/pytorch.md").read_text(), re.DOTALL)[0], script)
+    blocks = re.findall(r"```python\n(.*?)```", (root / "docs/pytorch.md").read_text(), re.DOTALL)
+    exec(blocks[0], script)
 
     run, model = script["run"], script["model"]
-    weights = torch.cat([value.flatten() for value in model.parameters() if value.dim() > 1])
-    assert (weights != 0).float().mean() == pytest.approx(0.3, abs=0.01)
+    small = script["small"]
+    assert 8 <= small[0].out_features <= 64 and script["test"](small) == script["test"](model)
+    weights = torch.cat([value.flatten() for value in small.parameters() if value.dim() > 1])
+    exec(next(block for block in blocks if "load_compact" in block), script)
+    assert script["small"] is not small and script["test"](script["small"]) == script["test"](model)
     figures = run.figures
     assert figures.index.tolist() == list(range(-1, 8)) and figures.sent.is_monotonic_increasing
     assert figures.accuracy[-1] < 0.7 < 0.9 < figures.accuracy[7] == script["test"](model)["accuracy"]
@@ -52,11 +56,20 @@ def test_the_first_script_of_the_guide(root: Path, monkeypatch: pytest.MonkeyPat
 
 def test_coppice_can_train_too(capfd: pytest.CaptureFixture[str]) -> None:
     data = [samples(count) for count in (60, 70, 80, 90)]
+    seen: list[coppice.Round] = []
     run = coppice.simulate(
-        model=network(), data=data, loss=cross_entropy, test=samples(), rounds=4,
+        model=network(), data=data, loss=cross_entropy, test=samples(), rounds=4, on_round=seen.append,
         settings={"privacy.keepers": "[partner-1, partner-2]"})
     assert "not agreed" not in capfd.readouterr().out  # the others rely on these keepers without a question
     assert run.figures.loss[3] < run.figures.loss[-1] and len(run.rounds.contributors[0]) == 4
+    assert [(closed.number, closed.figures["loss"]) for closed in seen] == list(run.figures.loss.items())[1:]
+
+
+def test_a_density_leaves_that_share_of_the_weights() -> None:
+    model = torch.nn.Sequential(torch.nn.Linear(4, 128), torch.nn.ReLU(), torch.nn.Linear(128, 3))
+    coppice.simulate(model=model, data=samples(300), train=loop, rounds=8, density=0.3)
+    weights = torch.cat([value.flatten() for value in model.parameters() if value.dim() > 1])
+    assert (weights != 0).float().mean() == pytest.approx(0.3, abs=0.01)
 
 
 def shuffling(model: torch.nn.Module, data: Any) -> None:

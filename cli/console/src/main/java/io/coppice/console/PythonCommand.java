@@ -5,8 +5,10 @@ import io.coppice.consent.PartnerFiles;
 import io.coppice.console.common.PlainWriter;
 import io.coppice.console.common.Subcommand;
 import io.coppice.experiments.simulation.ScriptSimulation;
+import io.coppice.page.terminal.RunDisplay;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.python.Pipe;
+import io.coppice.partner.python.ScriptGraph;
 import io.coppice.partner.python.ScriptPartner;
 import io.coppice.partner.python.ScriptReader;
 import java.io.File;
@@ -55,8 +57,12 @@ final class PythonCommand extends Subcommand {
           ScriptPartner partner = new ScriptPartner(pipe, task, screen);
           LogFile.open(partner.home().file(PartnerFiles.LOG));
           partner.takePart(new TerminalApprover(pipe.keyboard(), screen));
+        } else if (task.type().equals("cut")) {
+          ScriptGraph.answer(pipe, task);
         } else {
-          new ScriptReader(pipe, task, screen).answer();
+          new ScriptReader(pipe, task, screen)
+              .answer(
+                  view -> RunDisplay.watch(view, /* hasEvaluator= */ false, () -> false, screen));
         }
       }
     } catch (IOException | RuntimeException | OutOfMemoryError e) {

@@ -184,7 +184,8 @@ class ModelVerifierTest {
   }
 
   private Verdict verdict(float[] weights, Map<String, String> frozen) throws IOException {
-    WeightsFile saved = new WeightsFile(run.layout(), weights, new TreeMap<>(frozen));
+    WeightsFile saved =
+        new WeightsFile(run.layout(), weights, new TreeMap<>(frozen), Optional.empty());
     return verdict(ModelVerifier.of(saved, run));
   }
 

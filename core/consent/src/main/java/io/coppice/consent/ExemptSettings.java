@@ -50,7 +50,7 @@ final class ExemptSettings {
       privacy: keepers quorum range epsilon statisticsEpsilon noiselessTraining patienceMillis
       privacy: validationRounds calibrationRounds announcement
       privacy.partners: name publicKey
-      model: onnx builtIn
+      model: onnx builtIn graph
       model.tensors: layer shape prunable sha256 pruned role=weight|bias|running-mean|running-variance
       model.from: run round digest
       model.frozen: name sha256

@@ -57,8 +57,7 @@ final class PolicyChoice {
       if (draft.cutsUnits() && isCutAtOnce(run)) {
         draft.choose(AT_ONCE);
       }
-      if (draft.cutsUnits()
-          && !Units.of(TrainingPlan.architecture(run).stack()).parts().isEmpty()) {
+      if (draft.cutsUnits() && !Units.of(TrainingPlan.graph(run).stack()).parts().isEmpty()) {
         draft.choose(KEEPS_LAYERS, true, "a cut could otherwise empty a layer");
       }
     } catch (IllegalArgumentException _) {

@@ -68,7 +68,7 @@ final class SizeLimitDefaults {
     if (!SizeLimit.of(run).isSet() || Narrowing.fitsByWidth(draft, run) || Narrowing.isIn(draft)) {
       return false;
     }
-    Architecture network = TrainingPlan.architecture(run);
+    Architecture network = TrainingPlan.graph(run);
     return !SizeLimit.ofNetwork(run).holds(start(draft, network))
         && !(draft.solves()
             && new CuttableChannels(network.stack(), Scope.ALL).readers().isEmpty());
@@ -103,8 +103,9 @@ final class SizeLimitDefaults {
       return network.stack();
     }
     Facts.Previous previous = draft.facts().previous().orElseThrow();
-    LayerStack earlier = previous.source().architecture().stack();
-    BitSet active = new UnitMasks(Units.of(earlier), earlier.layout()).active(previous.mask());
+    LayerStack earlier = previous.source().graph().stack();
+    BitSet active =
+        new UnitMasks(Units.of(earlier), previous.source().layout()).active(previous.mask());
     Units units = Units.of(network.stack());
     active.set(Units.of(earlier).count(), units.count()); // keep the outputs of new classes
     return units.compact(active, network.stack());
@@ -127,12 +128,17 @@ final class SizeLimitDefaults {
     if (!sizeLimit.isSet() || isEarly) {
       return;
     }
-    if (!ImportedNetwork.hasLayers(run)) {
+    boolean hasLayers = ImportedNetwork.hasLayers(run);
+    if (!hasLayers && run.getMaxSize() != null) {
       throw UserError.badInput(
-          "%s needs a network whose layers Coppice knows: a built-in one, or an ONNX file.",
+          "--max-size needs a network that Coppice computes: a built-in one, or an ONNX file. For a script's network, give --max-macs.");
+    }
+    if (!ImportedNetwork.hasGraph(run)) {
+      throw UserError.badInput(
+          "%s needs a network whose layers Coppice knows: a built-in one, an ONNX file, or a file of coppice.save with an example=.",
           sizeLimit.options());
     }
-    Architecture network = TrainingPlan.architecture(run);
+    Architecture network = TrainingPlan.graph(run);
     MaskPolicy policy = MaskPolicy.of(run);
     Optional<Smallest> smallest = policy.smallest(network);
     LayerStack least =
@@ -143,7 +149,7 @@ final class SizeLimitDefaults {
                     POLICY.is(run, RunDefinition.NO_PRUNING)
                         ? start(draft, network)
                         : network.stack());
-    long bytes = overhead(run, network) + NetworkSize.of(least).bytes();
+    long bytes = (hasLayers ? overhead(run, network) : 0) + NetworkSize.of(least).bytes();
     Footprint needed = new Footprint(bytes, least.multiplications());
     if (!sizeLimit.holds(needed)) {
       throw UserError.badInput(

@@ -170,7 +170,8 @@ class SizeLimitDefaultsTest {
                   one.getPrivacy().setEpsilon(i % 2 == 0 ? 1.0 : null);
                   one.getPrivacy().setStatisticsEpsilon(1.0);
                   EarlierRound from = new EarlierRound("%064d".formatted(i + 1), 0, null);
-                  one.setModel(new ModelDefinition(List.of(), null, from, true, List.of(), null));
+                  one.setModel(
+                      new ModelDefinition(List.of(), null, from, true, List.of(), null, null));
                   return TestRecords.withLayout(one, run.layout());
                 })
             .toList();

@@ -13,6 +13,7 @@ import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.python.Pipe;
 import io.coppice.partner.python.ScriptEvaluator;
+import io.coppice.partner.python.ScriptFigures;
 import io.coppice.partner.python.ScriptReader;
 import io.coppice.partner.python.ScriptTrainer;
 import io.coppice.partner.trainer.SuspectModelException;
@@ -116,7 +117,10 @@ public final class ScriptSimulation {
     if (tests) {
       start(() -> new ScriptEvaluator(log, run, trainer("operator", out)).follow(SILENT));
     }
-    await(names.size() + (tests ? 1 : 0), () -> check(host, run));
+    try (ScriptFigures figures = new ScriptFigures(pipe, task)) {
+      figures.follow(() -> log, RUN);
+      await(names.size() + (tests ? 1 : 0), () -> check(host, run));
+    }
     report(log, run);
   }
 
@@ -138,6 +142,7 @@ public final class ScriptSimulation {
     }
     task.text("rounds").ifPresent(text -> settings.option("rounds=", Settings.ROUNDS, text));
     task.text("density").ifPresent(text -> settings.option("density=", Settings.DENSITY, text));
+    task.text("max_macs").ifPresent(text -> settings.option("max_macs=", Settings.MAX_MACS, text));
     settings
         .runId(RUN)
         .option("model=", Settings.FILE, directory.resolve("network.npz").toString())

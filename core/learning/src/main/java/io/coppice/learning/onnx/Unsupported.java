@@ -88,12 +88,11 @@ final class Unsupported {
     boolean isPooling =
         UNEVEN.contains(node.type()) && node.module().toLowerCase(Locale.ROOT).contains("pool");
     Source source = isPooling ? POOLING : SOURCES.get(node.type());
-    if (source == null) {
-      boolean hasModule = !node.module().equals(node.name()) && !node.module().isEmpty();
-      return hasModule ? node.type() + " in " + node.module() : node.type();
-    }
-    return source.instead.isEmpty()
-        ? source.name
-        : source.name + " (take " + source.instead + " instead)";
+    boolean hasModule = !node.module().equals(node.name()) && !node.module().isEmpty();
+    return (source == null ? node.type() : source.name)
+        + (hasModule ? " in " + node.module() : "")
+        + (source == null || source.instead.isEmpty()
+            ? ""
+            : " (take " + source.instead + " instead)");
   }
 }

@@ -5,14 +5,16 @@ import io.coppice.common.model.ParameterTensor.Role;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.array.NumpyArray;
 import io.coppice.data.array.NumpyArrays;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /**
  * Weights without a network: the arrays of {@code numpy.savez}, with the names that PyTorch gives
@@ -20,10 +22,14 @@ import java.util.stream.Collectors;
  *
  * @param parameters in layout order, which is the order of the file
  * @param frozen the hexadecimal digests of the tensors that are neither trained nor sent, by name
+ * @param graph an ONNX model without weights, if the script has exported one
  */
 @SuppressWarnings("ArrayRecordComponent") // the vector of a model: handed over, never compared
 public record WeightsFile(
-    ParameterLayout layout, float[] parameters, SortedMap<String, String> frozen) {
+    ParameterLayout layout,
+    float[] parameters,
+    SortedMap<String, String> frozen,
+    Optional<ByteBuffer> graph) {
   /**
    * The prefix of the arrays in which {@code coppice.save} stores the digests of frozen tensors.
    */
@@ -31,6 +37,9 @@ public record WeightsFile(
 
   /** The prefix of the arrays with which {@code coppice.save} marks embedding tables. */
   private static final String EMBEDDING = "embedding:";
+
+  /** The array in which {@code coppice.save} stores the graph. */
+  private static final String GRAPH = "graph:";
 
   private static final String ENDING = ".npz";
 
@@ -57,10 +66,13 @@ public record WeightsFile(
     List<String> names = new ArrayList<>();
     List<double[]> values = new ArrayList<>();
     SortedMap<String, String> frozen = new TreeMap<>();
+    Optional<ByteBuffer> graph = Optional.empty();
     for (String name : arrays.names()) {
       NumpyArray array = arrays.read(name);
       if (name.startsWith(FROZEN)) {
-        frozen.put(name.substring(FROZEN.length()), hex(array.numbers()));
+        frozen.put(name.substring(FROZEN.length()), HexFormat.of().formatHex(bytes(array)));
+      } else if (name.equals(GRAPH)) {
+        graph = Optional.of(ByteBuffer.wrap(bytes(array)));
       } else if (!name.startsWith(EMBEDDING)) {
         add(builder, name, array.shape(), arrays.names().contains(EMBEDDING + name));
         names.add(name);
@@ -79,13 +91,16 @@ public record WeightsFile(
         parameters[next++] = (float) value;
       }
     }
-    return new WeightsFile(layout, parameters, frozen);
+    return new WeightsFile(layout, parameters, frozen, graph);
   }
 
-  private static String hex(double[] bytes) {
-    return Arrays.stream(bytes)
-        .mapToObj(b -> "%02x".formatted((int) b))
-        .collect(Collectors.joining());
+  private static byte[] bytes(NumpyArray array) {
+    double[] numbers = array.numbers();
+    byte[] bytes = new byte[numbers.length];
+    for (int i = 0; i < bytes.length; i++) {
+      bytes[i] = (byte) (int) numbers[i];
+    }
+    return bytes;
   }
 
   /**

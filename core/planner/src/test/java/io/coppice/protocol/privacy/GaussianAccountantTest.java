@@ -229,6 +229,7 @@ class GaussianAccountantTest {
               new EarlierRound(from, 0, ByteBuffer.allocate(32)),
               true,
               List.of(),
+              null,
               null));
     }
     return TestRecords.withLayout(named.build(), run.layout());

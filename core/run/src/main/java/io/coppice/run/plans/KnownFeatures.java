@@ -116,16 +116,22 @@ public record KnownFeatures(Schema schema, Map<Setting<String>, List<String>> na
         option.map("use %s instead"::formatted).orElse("wait until they have"));
   }
 
-  /** Whether the planner has set a field while it narrowed or normalised the network. */
+  /** Whether a field has no setting of its own, but follows from making a network fit a limit. */
   static boolean isOfShape(Addition used) {
-    return Stream.of(Settings.WIDTHS, Settings.GIVEN_WIDTHS, Settings.NORMALISED)
-        .anyMatch(setting -> setting.field().equals(used.field()));
+    return used.field().equals("model.graph")
+        || Stream.of(Settings.WIDTHS, Settings.GIVEN_WIDTHS, Settings.NORMALISED)
+            .anyMatch(setting -> setting.field().equals(used.field()));
   }
 
   private Diagnostic warningOfShape(TrainingRun run, Predicate<String> fits) {
     if (Settings.isSlim(run)) {
       return warning(
           new Addition(Settings.NETWORK.field(), Optional.of(Architecture.SLIM)), run, fits);
+    }
+    if (!ImportedNetwork.hasLayers(run)) {
+      return warning(
+          "the graph of a script's network",
+          "leave out the size limit, and the example= of coppice.save");
     }
     return warning(
         "a narrowed network",

@@ -181,6 +181,21 @@ public final class DefinitionValidator {
         own.getGivenWidths() == null || (defined.hasLayers() && !isBuiltIn && fitsGraph()),
         Settings.GIVEN_WIDTHS,
         "model.given-widths must fit the layers of an ONNX file.");
+    expect(
+        run.getModel() == null
+            || run.getModel().getGraph() == null
+            || (!defined.hasLayers() && hasValidGraph()),
+        Settings.FILE,
+        "model.graph is only for a script's network, and must have its weights.");
+  }
+
+  private boolean hasValidGraph() {
+    try {
+      var _ = TrainingPlan.graph(run);
+      return true;
+    } catch (IllegalArgumentException | ArithmeticException _) {
+      return false;
+    }
   }
 
   private boolean fitsGraph() {

@@ -91,7 +91,8 @@ public final class KnownNetwork {
       tensors.get(t).setSha256(digests.get(t));
     }
     ModelDefinition expected =
-        new ModelDefinition(tensors, network.architecture().onnx(), null, false, List.of(), null);
+        new ModelDefinition(
+            tensors, network.architecture().onnx(), null, false, List.of(), null, null);
     return expected.equals(run.getModel())
         ? Optional.of(Digests.hex(ContentDigest.ofValues("Backbone", digests)))
         : Optional.empty();

@@ -24,6 +24,7 @@ import io.coppice.run.SizeLimit;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.plans.TrainingPlans;
 import io.coppice.run.policy.MaskPolicy;
+import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
@@ -924,7 +925,10 @@ public final class RunView implements AutoCloseable {
     }
     Mask mask = LogTensors.fromLog(run.layout(), newestCut.getLayers());
     return !SizeLimit.ofNetwork(run.definition())
-        .holds(CompactModel.network(run.architecture(), mask).stack());
+        .holds(
+            run.hasLayers()
+                ? CompactModel.network(run.architecture(), mask).stack()
+                : UnitPruning.left(run.graph(), mask));
   }
 
   /**

@@ -43,7 +43,7 @@ public final class Pipe {
   static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
-  private static final int PROTOCOL = 5;
+  private static final int PROTOCOL = 6;
   private static final int CHUNK_VALUES = 1 << 14;
 
   /** A message from the script: a JSON header, and any binary arrays. */

@@ -2,12 +2,15 @@ package io.coppice.partner.python;
 
 import io.coppice.common.Failures;
 import io.coppice.common.user.UserError;
+import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.partner.PartnerEvent;
 import io.coppice.partner.PartnerNode;
 import io.coppice.partner.TerminalApprover;
 import io.coppice.partner.trainer.SuspectModelException;
+import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.relay.Invitation;
+import io.coppice.protocol.relay.Membership;
 import io.coppice.run.TrainingPlan;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -29,11 +32,13 @@ public final class ScriptPartner {
   private final PrintWriter out;
   private final Path invitation;
   private final PartnerHome home;
+  private final ScriptFigures figures;
 
   public ScriptPartner(Pipe pipe, Pipe.Message options, PrintWriter out) {
     this.pipe = pipe;
     this.options = options;
     this.out = out;
+    figures = new ScriptFigures(pipe, options);
     invitation = Path.of(options.text("invitation").orElseThrow());
     String name = Invitation.read(invitation).partner();
     home = new PartnerHome(name, Path.of(options.text("directory").orElse(name)));
@@ -56,7 +61,13 @@ public final class ScriptPartner {
             .trainer(trainer)
             .openRuns(options.fields().path("openRuns").asBoolean())
             .approver(approver)
-            .listener(event -> approver.whenAnswered(() -> print(event)));
+            .listener(
+                event -> {
+                  if (event instanceof PartnerEvent.Training(String run)) {
+                    track(run);
+                  }
+                  approver.whenAnswered(() -> print(event));
+                });
     options.text("keeper").map(Boolean::valueOf).ifPresent(builder::keeper);
     options
         .text("quorum")
@@ -72,7 +83,8 @@ public final class ScriptPartner {
     if (!home.hasConsented() && home.limit().isEmpty()) {
       Failures.throwIf(options.text("tooFew"), why -> UserError.failed("%s", why));
     }
-    try (PartnerNode node = builder.start()) {
+    try (PartnerNode node = builder.start();
+        figures) {
       pipe.askInBackground();
       screen.println("Waiting for " + wanted.map(id -> "run " + id).orElse("a run") + ".");
       node.awaitParameters(wanted, (run, weights) -> handOver(trainer.run(run), weights));
@@ -82,6 +94,11 @@ public final class ScriptPartner {
           "%s To test them, call %s.load(model). If they are good, call %2$s.accept()."
               .formatted(e.getMessage(), opened));
     }
+  }
+
+  private void track(String run) {
+    figures.follow(
+        () -> EventLog.of(Membership.read(home.file(PartnerFiles.PROPERTIES)).cluster()), run);
   }
 
   private void handOver(TrainingPlan run, float[] weights) {
