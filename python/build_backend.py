@@ -22,7 +22,7 @@ def is_installers_copy() -> bool:
         for folder in (CLONE, *CLONE.parents))
 
 
-def build_wheel(  # type: ignore[no-redef]
+def build_wheel(
         wheel_directory: str, config_settings: Any = None, metadata_directory: str | None = None) -> str:
     script = CLONE / "deploy/release/wheel"
     if not script.is_file():

@@ -1,6 +1,5 @@
 """Exports a module to ONNX: for use, or as the bare graph with which a run cuts whole channels."""
 
-import copy
 import importlib.util
 import inspect
 import io
