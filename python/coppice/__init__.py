@@ -15,7 +15,7 @@ from coppice._operator import start
 from coppice._pipe.bridge import Bridge
 from coppice._pipe.child import Child
 from coppice._saving import compact, load_compact, save
-from coppice._tracking import OnRound, Round, Tracker
+from coppice._tracking import OnRound, Round, Tracker, is_tested_by_operator, is_tested_by_partner
 from coppice._trainer import MIN_SAMPLES, NEEDS_SAMPLES, Arrays, Trainer
 from coppice.reading import SimulatedRun, open_run
 from coppice.refused import Refused, SuspectModel
@@ -127,7 +127,7 @@ def join(
     takes_few = open_runs or max_epsilon is not None or noise == "required"
     if not takes_few and trainer.samples is not None and trainer.samples < MIN_SAMPLES:
         too_few = f"You cannot take part: you can use only {trainer.samples} samples; {NEEDS_SAMPLES}."
-    tracker = Tracker(on_round, tests=own_figures and trainer.tests_locally)
+    tracker = Tracker(on_round, is_tested_by_partner if own_figures and trainer.tests_locally else None)
     with _restored_if_suspect(model):
         return Bridge(trainer, tracker, "own_" if own_figures else None).serve(Child(
             "join", invitation=invitation, directory=directory or None, run=run, openRuns=bool(open_runs),
@@ -188,7 +188,8 @@ def simulate(
             It needs at least six rounds. By default, nothing is pruned.
         max_macs: The most multiplications per answer, such as 2_000_000 or "2M". The run removes whole channels and
             neurons until the network fits, and needs at least eight rounds. Then coppice.compact makes it smaller.
-        example: For max_macs, a batch of inputs, of which only the shape is used. By default, that of your samples.
+        example: A batch of inputs, of which only the shape is used. With it, the run gets the module's graph, which
+            max_macs needs. For max_macs, it is by default like your samples.
         settings: Further settings of 'coppice run start --set', such as {"pruning.policy": "probe"}.
         directory: A new directory for the log, which can reveal your data. By default, one in coppice-data.
         on_round: Gets a coppice.Round with each round's figures, as for a tracker. It is called in another thread, so
@@ -217,9 +218,9 @@ def simulate(
         for name, part in parts.items()}
     if max_macs is not None and example is None:
         example = example_of(next(iter(parts.values())))
-    tracker = Tracker(on_round, tests=test is not None)
+    tracker = Tracker(on_round, None if test is None else is_tested_by_operator)
     with private_directory(directory) as home:
-        save(model, home / "network.npz", None if max_macs is None else example)
+        save(model, home / "network.npz", example)
         return Simulation(model, partners, None if test is None else tester, train is not None, tracker).play(
             home, settings or {}, rounds=rounds, density=density, max_macs=max_macs)
 
@@ -303,7 +304,7 @@ def evaluate(
         from coppice._torch.trainer import TorchTrainer
 
         trainer = TorchTrainer(model, None, device, test)
-    tracker = Tracker(on_round, tests=True)
+    tracker = Tracker(on_round, is_tested_by_operator)
     return Bridge(trainer, tracker, "").serve(
         Child("evaluate", directory=directory, run=run, tests=True, **tracker.options))
 

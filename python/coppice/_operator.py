@@ -36,7 +36,7 @@ def start(
         rounds: As for simulate.
         density: As for simulate.
         max_macs: As for simulate. A module also needs an example.
-        example: A batch of inputs, of which only the shape is used.
+        example: As for simulate.
         settings: As for simulate.
         run: The run's id. By default, one with today's date and time.
         options: Further words for the command, such as ["--from", "last"] or ["--data", "test.csv"].
@@ -55,7 +55,7 @@ def start(
         raise Refused("max_macs= needs the shape of your inputs: add a batch, as in example=torch.zeros(1, 3, 32, 32).")
     with tempfile.TemporaryDirectory() as scratch:
         if module is not None:
-            save(module, model := Path(scratch, "network.npz"), None if max_macs is None else example)
+            save(module, model := Path(scratch, "network.npz"), example)
         named = {
             "coalition": home, "model": model, "rounds": rounds, "density": density, "max-macs": max_macs, "run": run}
         printed = command(

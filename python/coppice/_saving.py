@@ -1,5 +1,6 @@
 """Writes networks to files, and makes them smaller after a run has cut their channels."""
 
+import operator
 import os
 import tempfile
 from collections.abc import Mapping
@@ -110,12 +111,19 @@ def load_compact(model: "torch.nn.Module", state_dict: "Mapping[str, torch.Tenso
     from coppice._torch.compact import NORMS, WEIGHTED, resize
     from coppice._torch.graph import plain_copy
 
+    if not isinstance(state_dict, Mapping):
+        raise Refused(f"load_compact takes a state_dict, as from torch.load, not a {type(state_dict).__name__}.")
+    saved = {name.replace("_orig_mod.", ""): value for name, value in state_dict.items()}
     small = plain_copy(model)
     try:
+        for name, own in small.state_dict().items():
+            shape = saved[name].shape
+            if len(shape) != own.dim() or shape[2:] != own.shape[2:] or any(map(operator.gt, shape, own.shape)):
+                raise Refused(f"The checkpoint is of another network: {name} is {list(shape)}, not {list(own.shape)}.")
         for name, layer in small.named_modules():
             if isinstance(layer, WEIGHTED + NORMS):
-                resize(layer, {part: state_dict[f"{name}.{part}".lstrip(".")] for part in layer.state_dict()})
-        small.load_state_dict(state_dict)
+                resize(layer, {part: saved[f"{name}.{part}".lstrip(".")] for part in layer.state_dict()})
+        small.load_state_dict(saved)
     except KeyError as e:
         raise Refused(f"The checkpoint is of another network: it has no tensor {e}.") from None
     except RuntimeError as e:

@@ -31,15 +31,24 @@ class Round(NamedTuple):
 OnRound = Callable[[Round], object]
 
 
+def is_tested_by_operator(closed: Record) -> bool:
+    return bool(closed["isEvaluated"])
+
+
+def is_tested_by_partner(closed: Record) -> bool:
+    """A partner tests a model when the next round begins."""
+    return bool((closed["round"] + 1) % closed["every"] == 0)
+
+
 class Tracker:
     """Calls the callback in a thread of its own, so that it can neither delay nor end a round."""
 
-    def __init__(self, callback: OnRound | None = None, *, tests: bool = False) -> None:
-        """With tests, a round waits for the scores that this script gives its model."""
+    def __init__(self, callback: OnRound | None = None, awaits: Callable[[Record], bool] | None = None) -> None:
+        """awaits tells which rounds wait for the scores that this script gives their models."""
         if callback is not None and not callable(callback):
             raise Refused(f"on_round= must be a function of one round, not a {type(callback).__name__}.")
         self.callback = callback
-        self.tests = tests
+        self.awaits = awaits
         self.noted: dict[tuple[str, int], dict[str, float]] = {}
         self.tested: dict[str, int] = {}  # the newest round, by run
         self.closed: dict[str, list[Record]] = {}  # rounds that wait for a test, by run
@@ -58,7 +67,7 @@ class Tracker:
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         """Waits until the callback has had all rounds, except after Ctrl-C."""
-        self.tests = False
+        self.awaits = None
         for run in self.closed:
             self._release(run)
         self.due.put(None)
@@ -91,7 +100,7 @@ class Tracker:
     def _release(self, run: str) -> None:
         waiting = self.closed.get(run, [])
         while waiting:
-            if self.tests and waiting[0]["isEvaluated"] and self.tested.get(run, -1) < waiting[0]["round"]:
+            if self.awaits and self.awaits(waiting[0]) and self.tested.get(run, -1) < waiting[0]["round"]:
                 return
             fields = waiting.pop(0)
             found = {name: float(fields[name]) for name in PUBLIC}

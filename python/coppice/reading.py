@@ -202,7 +202,8 @@ class OpenedRun:
 
         self.load(own := plain_copy(model))
         is_onnx = os.fspath(file).endswith(".onnx")
-        if is_onnx and theirs["graph"] and example is not None:
+        is_cut = self.definition["maxMacs"] or self.definition["pruning"]["policy"] == "units"
+        if is_onnx and is_cut and example is not None:
             own = compact(own, example)
         save(own, file, example if is_onnx else None)
 

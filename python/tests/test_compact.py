@@ -93,6 +93,8 @@ def test_the_small_module_is_an_ordinary_one_and_its_checkpoint_loads(device: st
     assert repr(loaded) == repr(small) and torch.equal(loaded.eval()(inputs), small(inputs))
     with pytest.raises(coppice.Refused, match="no tensor 'weight'"):
         coppice.load_compact(nn.Linear(1, 1), small.state_dict())
+    with pytest.raises(coppice.Refused, match="weight is .8, 4., not .4, 4."):
+        coppice.load_compact(nn.Linear(4, 4), nn.Linear(4, 8).state_dict())
 
 
 def test_single_pruned_weights_make_no_smaller_module() -> None:

@@ -23,9 +23,10 @@ class Tangled(nn.Module):
         self.depthwise, self.gate = nn.Conv2d(32, 32, 3, 1, 1, groups=32), nn.Conv2d(32, 32, 1)
         self.register_buffer("mean", torch.full((1, 3, 1, 1), 0.123456))
         self.register_buffer("deviation", torch.full((1, 3, 1, 1), 0.654321), persistent=False)
+        self.factor = 1 + torch.rand(1).item()
 
     def forward(self, images):
-        start = self.norm(self.stem((images - self.mean) / self.deviation)).relu()
+        start = self.norm(self.stem((images - self.mean) / self.deviation * self.factor)).relu()
         mixed = self.depthwise(self.mixed(self.joined_norm(torch.cat([start, self.grown(start)], 1)).relu()))
         mixed = mixed * self.gate(mixed.mean((2, 3), keepdim=True)).sigmoid()
         return self.head(nn.functional.max_pool2d(mixed, 2).flatten(1))
@@ -55,6 +56,13 @@ def test_the_graph_has_no_value_of_the_module_or_the_example(tmp_path, capsys):
     assert "multiplications" in capsys.readouterr().out
 
 
+def test_signals_and_compiled_parts_can_be_cut(tmp_path):
+    convolutions = nn.Sequential(nn.Conv1d(3, 32, 3), nn.GELU(), nn.Dropout(), nn.Conv1d(32, 32, 3))
+    model = nn.Sequential(torch.compile(convolutions), nn.Flatten(), nn.Linear(32 * 16, 1))
+    coppice.save(model, tmp_path / "network.npz", torch.zeros(1, 3, 20))
+    assert {"graph:", "0.3.weight"} <= set(np.load(tmp_path / "network.npz"))
+
+
 def frozen():
     model = Tangled()
     model.grown.requires_grad_(False)
@@ -72,6 +80,8 @@ def with_spare_layer():
     (frozen, "Layer grown is frozen"),
     (with_spare_layer, "spare.weight does not take part"),
     (lambda: nn.Sequential(nn.Conv2d(3, 8, 8), nn.PReLU(), nn.Flatten()), "nn.PReLU in 1 "),
+    (lambda: nn.Sequential(nn.Conv2d(3, 8, 5), nn.AdaptiveAvgPool2d(7), nn.Flatten()), "cannot export layer 1"),
+    (lambda: nn.Sequential(nn.utils.parametrizations.weight_norm(nn.Conv2d(3, 8, 8))), "Layer 0 computes its weight"),
     (lambda: nn.Linear(5, 3), r"inputs of \[2, 3, 8, 8\]; example="),
 ])
 def test_a_module_that_cannot_be_cut_is_refused_with_its_layer(model, why, tmp_path):

@@ -3,7 +3,7 @@
 import threading
 from types import SimpleNamespace
 
-from coppice._tracking import Tracker
+from coppice._tracking import Tracker, is_tested_by_operator, is_tested_by_partner
 
 
 def close(tracker, *numbers, **fields):
@@ -30,7 +30,7 @@ def test_a_slow_and_failing_callback_holds_nothing_up_and_misses_no_round(capsys
 
 def test_a_round_waits_for_the_scripts_test_in_any_order():
     seen = []
-    with Tracker(seen.append, tests=True) as tracker:
+    with Tracker(seen.append, is_tested_by_operator) as tracker:
         close(tracker, 0)
         tracker.note_scores("r", 0, {"dice": 0.5, "density": 7})
         tracker.note_scores("r", 1, {"dice": 0.6})
@@ -38,3 +38,9 @@ def test_a_round_waits_for_the_scripts_test_in_any_order():
     assert [closed.figures.get("dice") for closed in seen] == [0.5, 0.6, None]
     assert seen[0].figures == {"density": 1, "partners": 3, "seconds": 2, "dice": 0.5, "test_density": 7}
     assert seen[2].figures["accuracy"] == 0.9
+
+
+def test_a_partners_round_waits_only_if_its_model_will_be_tested():
+    with Tracker(print, is_tested_by_partner) as tracker:
+        close(tracker, 0, 1, 2, 3, 4, every=5)
+        assert [closed["round"] for closed in tracker.closed["r"]] == [4]

@@ -45,7 +45,7 @@ def on_cpu(value: Any, only_indices: bool) -> Any:
     if not isinstance(value, torch.Tensor):
         return value
     if only_indices and value.is_floating_point():
-        return torch.empty(value.shape, dtype=value.dtype, device="cpu")
+        return torch.empty(value.shape, dtype=torch.float32, device="cpu")  # a GPU's autocast may mix types
     return value.detach().to("cpu", copy=True)
 
 

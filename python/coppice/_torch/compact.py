@@ -37,6 +37,8 @@ def without_cut_units(model: nn.Module, active: Tensors, inputs: Any) -> Compact
     with torch.device("cpu"), torch.autocast("cpu", enabled=False), torch.no_grad():
         whole = copied(model).cpu().eval()
         expected, _ = computed(whole, inputs)
+        if not isinstance(expected, torch.Tensor):
+            raise Refused(f"The module returns a {type(expected).__name__}, but must return one tensor.")
         places: Tensors = {}
         for name, (rows, columns) in channels(whole, active, inputs).items():
             layer = small.get_submodule(name)
@@ -69,8 +71,7 @@ def computed(model: nn.Module, inputs: Any) -> tuple[Any, str]:
 
 
 def are_close(found: Any, expected: Any) -> bool:
-    return isinstance(expected, torch.Tensor) and expected.shape == found.shape and bool(
-        (found - expected).abs().max() <= 1e-4 * expected.abs().max())
+    return bool(expected.shape == found.shape and (found - expected).abs().max() <= 1e-4 * expected.abs().max())
 
 
 def channels(model: nn.Module, active: Tensors, inputs: Any) -> dict[str, tuple[torch.Tensor, torch.Tensor]]:
@@ -119,6 +120,8 @@ def resize(layer: nn.Module, tensors: Tensors) -> None:
     for part, value in tensors.items():
         old = getattr(layer, part)
         value = value.to(old, copy=True)
+        if old.dim() == 4 and not old.is_contiguous():
+            value = value.contiguous(memory_format=torch.channels_last)
         setattr(layer, part, nn.Parameter(value, old.requires_grad) if isinstance(old, nn.Parameter) else value)
     if isinstance(layer, nn.Linear):
         layer.out_features, layer.in_features = layer.weight.shape

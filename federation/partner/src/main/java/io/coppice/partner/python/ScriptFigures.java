@@ -135,6 +135,7 @@ public final class ScriptFigures implements AutoCloseable {
               .put("run", run.id())
               .put("round", round.round())
               .put("isEvaluated", run.isEvaluated(round.round()))
+              .put("every", run.definition().getEvaluation().getEvery())
               .put("density", round.mask().density())
               .put("partners", round.contributors())
               .put("seconds", round.seconds());
