@@ -2,9 +2,9 @@
 
     python tests/benchmarks/script_channels.py DATA ROUNDS SEED
 
-DATA holds the gzipped batches of CIFAR-10. Three simulated partners share the training images at random, and each trains
-one epoch per round with its own AdamW loop, in bfloat16. The rivals take the same steps: the unpruned module, and
-the small shape from new weights.
+DATA holds the gzipped batches of CIFAR-10. Three simulated partners share the training images at random, and each
+trains one epoch per round with its own AdamW loop, in bfloat16. The rivals take the same steps: the unpruned module,
+and the small shape from new weights.
 """
 
 import gzip
@@ -91,7 +91,7 @@ def main(folder: Path, rounds: int, seed: int, work: Path) -> None:
 
     def train(model: nn.Module, data: Any, round: int) -> None:
         optimiser = torch.optim.AdamW(model.parameters(), 0.003 * (1 + math.cos(math.pi * round / rounds)))
-        model.train().to(memory_format=torch.channels_last)
+        model.train().to(memory_format=torch.channels_last)  # type: ignore[call-overload]
         for images, labels in DataLoader(data, 64, shuffle=True, drop_last=True):
             optimiser.zero_grad()
             with torch.autocast("cpu"):
