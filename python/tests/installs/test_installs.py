@@ -38,8 +38,8 @@ def install(python, source, tool="pip", check=True):
     return run(python, "-m", "uv", "pip", "install", *options, source, check=check)
 
 
-def git_url(clone, extras=""):
-    return f"coppice-fl{extras} @ git+{clone.as_uri()}#subdirectory=python"
+def git_url(clone):
+    return f"git+{clone.as_uri()}#subdirectory=python"
 
 
 @pytest.mark.parametrize("source", ["wheel", "Git URL"])
@@ -50,7 +50,8 @@ def test_the_guide_the_demo_and_a_coalition_work(source, python, root, tmp_path)
         install(python, f"{next(tmp_path.glob('clone/target/release/python/*.whl'))}[torch]")
         run("rm", "-rf", "clone")
     else:
-        install(python, git_url(root, "[torch]"))
+        run(python, "-m", "pip", "install", "--upgrade", "pip")  # older ones take no file URL after a name
+        install(python, f"coppice-fl[torch] @ {git_url(root)}")
     assert next(tmp_path.glob("new/lib/*/site-packages/coppice/runtime/jre/bin/java"))
     command = python.with_name("coppice")
 
