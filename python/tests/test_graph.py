@@ -79,7 +79,7 @@ def with_spare_layer():
     (Counting, "after layer conv.*torch.flatten"),
     (frozen, "Layer grown is frozen"),
     (with_spare_layer, "spare.weight does not take part"),
-    (lambda: nn.Sequential(nn.Conv2d(3, 8, 8), nn.PReLU(), nn.Flatten()), "nn.PReLU in 1 "),
+    (lambda: nn.Sequential(nn.Conv2d(3, 8, 8), nn.PReLU(), nn.Flatten()), "nn.PReLU in layer 1 "),
     (lambda: nn.Sequential(nn.Conv2d(3, 8, 5), nn.AdaptiveAvgPool2d(7), nn.Flatten()), "cannot export layer 1"),
     (lambda: nn.Sequential(nn.utils.parametrizations.weight_norm(nn.Conv2d(3, 8, 8))), "Layer 0 computes its weight"),
     (lambda: nn.Linear(5, 3), r"inputs of \[2, 3, 8, 8\]; example="),

@@ -89,10 +89,11 @@ final class Unsupported {
         UNEVEN.contains(node.type()) && node.module().toLowerCase(Locale.ROOT).contains("pool");
     Source source = isPooling ? POOLING : SOURCES.get(node.type());
     boolean hasModule = !node.module().equals(node.name()) && !node.module().isEmpty();
-    return (source == null ? node.type() : source.name)
-        + (hasModule ? " in " + node.module() : "")
-        + (source == null || source.instead.isEmpty()
-            ? ""
-            : " (take " + source.instead + " instead)");
+    if (source == null) {
+      return hasModule ? node.type() + " in " + node.module() : node.type();
+    }
+    return source.name
+        + (hasModule ? " in layer " + node.module() : "")
+        + (source.instead.isEmpty() ? "" : " (take " + source.instead + " instead)");
   }
 }

@@ -86,9 +86,9 @@ class OnnxNetworkTest {
       delimiter = '|',
       textBlock =
           """
-          refused_gru           | Coppice has no layers for nn.GRU. docs/models.md lists
-          refused_prelu         | Coppice has no layers for nn.PReLU (take nn.LeakyReLU instead).
-          refused_uneven_pooling | Coppice has no layers for nn.AdaptiveAvgPool2d with an output size that does not divide its input (take
+          refused_gru           | Coppice has no layers for nn.GRU in layer g. docs/models.md lists
+          refused_prelu         | Coppice has no layers for nn.PReLU in layer 1 (take nn.LeakyReLU instead).
+          refused_uneven_pooling | Coppice has no layers for nn.AdaptiveAvgPool2d with an output size that does not divide its input in layer avgpool (take
           refused_shared_weight | several layers share "a.weight", which Coppice cannot train;
           """)
   void refusalsNameWhatTheUserWrote(String name, String message) {
