@@ -1,10 +1,11 @@
 """An operator who works in Python, with a real host and three scripts."""
 
-import _thread
 import json
 import re
+import signal
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import coalition
@@ -46,8 +47,9 @@ def test_the_operator_starts_follows_finishes_and_exports(root, tmp_path, monkey
             coppice.start(model=model, max_macs=5, example=points)
         run = coppice.start(
             model=model, rounds=12, max_macs=640, example=points, settings={"evaluation.every": 1}, run="first")
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job would ignore Ctrl-C
         with pytest.raises(KeyboardInterrupt):
-            run.follow(lambda closed: closed.number or _thread.interrupt_main())
+            run.follow(lambda closed: closed.number or signal.pthread_kill(threading.main_thread().ident, signal.SIGINT))
         tested = []
         coppice.evaluate(
             "coalition", model=model, data=script["data"], loss=torch.nn.functional.cross_entropy,
