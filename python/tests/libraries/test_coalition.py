@@ -48,8 +48,9 @@ def test_the_operator_starts_follows_finishes_and_exports(root, tmp_path, monkey
         run = coppice.start(
             model=model, rounds=12, max_macs=640, example=points, settings={"evaluation.every": 1}, run="first")
         signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job would ignore Ctrl-C
+        main = threading.get_ident()
         with pytest.raises(KeyboardInterrupt):
-            run.follow(lambda closed: closed.number or signal.pthread_kill(threading.main_thread().ident, signal.SIGINT))
+            run.follow(lambda closed: closed.number or signal.pthread_kill(main, signal.SIGINT))
         tested = []
         coppice.evaluate(
             "coalition", model=model, data=script["data"], loss=torch.nn.functional.cross_entropy,
