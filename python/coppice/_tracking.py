@@ -36,8 +36,8 @@ def is_tested_by_operator(closed: Record) -> bool:
 
 
 def is_tested_by_partner(closed: Record) -> bool:
-    """A partner tests a model when the next round begins."""
-    return bool((closed["round"] + 1) % closed["every"] == 0)
+    """A partner tests a model when the next round begins, and at the end."""
+    return bool(closed["isLast"] or (closed["round"] + 1) % closed["every"] == 0)
 
 
 class Tracker:

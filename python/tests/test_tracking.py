@@ -42,5 +42,8 @@ def test_a_round_waits_for_the_scripts_test_in_any_order():
 
 def test_a_partners_round_waits_only_if_its_model_will_be_tested():
     with Tracker(print, is_tested_by_partner) as tracker:
-        close(tracker, 0, 1, 2, 3, 4, every=5)
+        close(tracker, 0, 1, 2, 3, 4, every=5, isLast=False)
         assert [closed["round"] for closed in tracker.closed["r"]] == [4]
+        tracker.note_scores("r", 4, {})
+        close(tracker, 5, every=5, isLast=True)
+        assert [closed["round"] for closed in tracker.closed["r"]] == [5]

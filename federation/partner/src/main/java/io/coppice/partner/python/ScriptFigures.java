@@ -136,6 +136,7 @@ public final class ScriptFigures implements AutoCloseable {
               .put("round", round.round())
               .put("isEvaluated", run.isEvaluated(round.round()))
               .put("every", run.definition().getEvaluation().getEvery())
+              .put("isLast", round.round() == run.lastRound())
               .put("density", round.mask().density())
               .put("partners", round.contributors())
               .put("seconds", round.seconds());
