@@ -95,7 +95,11 @@ def compact(model: "torch.nn.Module", example: "torch.Tensor") -> "torch.nn.Modu
 
     own = plain_copy(model)
     active = {name: value != 0 for name, value in own.named_parameters()}
-    return without_cut_units(own, active, made_up(example)).model
+    small = without_cut_units(own, active, made_up(example)).model
+    if all(kept.shape == whole.shape for kept, whole in zip(small.parameters(), own.parameters(), strict=True)):
+        print("The module has lost no channel, so its copy is as large. Only a run with max_macs= removes channels.",
+              flush=True)
+    return small
 
 
 def load_compact(model: "torch.nn.Module", state_dict: "Mapping[str, torch.Tensor]") -> "torch.nn.Module":

@@ -102,3 +102,12 @@ def test_single_pruned_weights_make_no_smaller_module() -> None:
     model[0].weight.data[0] = 0
     with pytest.raises(coppice.Refused, match="layer 2 still reads"):
         coppice.compact(model, torch.zeros(1, 4))
+
+
+def test_a_module_that_stays_whole_says_so(capsys: pytest.CaptureFixture[str]) -> None:
+    model, inputs = Block(), torch.zeros(1, 1, 6, 6)
+    coppice.compact(model, inputs)
+    assert "lost no channel" in capsys.readouterr().out
+    masked(model)
+    coppice.compact(model, inputs)
+    assert not capsys.readouterr().out
