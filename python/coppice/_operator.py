@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from coppice._pipe.command import as_setting, command
-from coppice._saving import save
+from coppice._saving import NEEDS_EXAMPLE, save
 from coppice.reading import OpenedRun, open_run
 from coppice.refused import Refused
 
@@ -52,7 +52,7 @@ def start(
     if isinstance(options, str):
         raise Refused('options= must be a list of words, such as ["--from", "last"].')
     if module is not None and max_macs is not None and example is None:
-        raise Refused("max_macs= needs the shape of your inputs: add a batch, as in example=torch.zeros(1, 3, 32, 32).")
+        raise Refused(NEEDS_EXAMPLE)
     with tempfile.TemporaryDirectory() as scratch:
         if module is not None:
             save(module, model := Path(scratch, "network.npz"), example)

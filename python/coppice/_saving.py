@@ -16,6 +16,8 @@ from coppice.refused import Refused
 if TYPE_CHECKING:
     import torch
 
+NEEDS_EXAMPLE = "max_macs= needs the shape of your inputs: add a batch, as in example=torch.zeros(1, 3, 32, 32)."
+
 
 def save(
         model: "torch.nn.Module | Mapping[str, Any] | Arrays", file: str | os.PathLike[str],

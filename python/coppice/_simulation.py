@@ -25,6 +25,7 @@ from coppice._pipe.child import Child, Message, Part
 from coppice._pipe.command import as_setting
 from coppice._privacy.allowed import AllowedSamples, Cohort, is_hugging_face, picked
 from coppice._privacy.randomness import Randomness, drawn, reseed
+from coppice._saving import NEEDS_EXAMPLE
 from coppice._torch.network import Network, copied
 from coppice._torch.trainer import check_samples
 from coppice._tracking import Tracker
@@ -186,7 +187,7 @@ def example_of(data: Any) -> torch.Tensor:
     sample = data[0]
     first = sample[0] if isinstance(sample, (list, tuple)) else sample
     if not isinstance(first, (torch.Tensor, np.ndarray)):
-        raise Refused("max_macs= needs the shape of your inputs: add a batch, as in example=torch.zeros(1, 3, 32, 32).")
+        raise Refused(NEEDS_EXAMPLE)
     return torch.zeros(1, *first.shape)
 
 
