@@ -66,6 +66,7 @@ def macs(model: nn.Module) -> int:
 
 
 def predictors(model: nn.Module, file: Path) -> dict[str, Callable[[torch.Tensor], object]]:
+    model.to(memory_format=torch.contiguous_format)  # type: ignore[call-overload]
     coppice.save(model, file, EXAMPLE)
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
