@@ -4,6 +4,8 @@ import io.coppice.aggregator.observe.Fences;
 import io.coppice.aggregator.task.Pacing;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -24,6 +26,11 @@ import org.apache.kafka.streams.KafkaClientSupplier;
  * KafkaStreams.pause() would stop all of them, and in Kafka 4.3, resuming a standby task throws.
  */
 final class KafkaPacing implements Pacing, KafkaClientSupplier, AutoCloseable {
+
+  /** After so long without a record, timers may go off later, so that an idle instance rests. */
+  private static final Duration QUIET = Duration.ofSeconds(20);
+
+  private static final Duration QUIET_POLL = Duration.ofSeconds(1);
 
   private final Fences fences;
   private final ExecutorService restorers;
@@ -84,6 +91,8 @@ final class KafkaPacing implements Pacing, KafkaClientSupplier, AutoCloseable {
   /** Streams pauses the inputs of a new task, and resumes them after its {@code init()}. */
   private final class MainConsumer extends KafkaConsumer<byte[], byte[]> {
 
+    private long lastBusy = System.nanoTime();
+
     MainConsumer(Map<String, Object> settings) {
       super(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }
@@ -91,7 +100,11 @@ final class KafkaPacing implements Pacing, KafkaClientSupplier, AutoCloseable {
     @Override
     public ConsumerRecords<byte[], byte[]> poll(Duration timeout) {
       consumer.set(this);
-      return super.poll(timeout);
+      boolean isQuiet = !timeout.isZero() && System.nanoTime() - lastBusy > QUIET.toNanos();
+      ConsumerRecords<byte[], byte[]> records =
+          super.poll(isQuiet ? Collections.max(List.of(timeout, QUIET_POLL)) : timeout);
+      lastBusy = records.isEmpty() && !isHolding() ? lastBusy : System.nanoTime();
+      return records;
     }
 
     @Override

@@ -290,8 +290,8 @@ final class JoinCommand extends Subcommand {
               out.printf(
                   "%nReady. Leave this running to take part in runs; Ctrl-C ends it. The same command resumes.%n"));
       var display = new ProgressDisplay(out, PlainWriter.isTerminal(), System::nanoTime);
-      while (!stop.isGiven()) {
-        node.awaitEnd(Duration.ofMillis(200));
+      while (!stop.await(Duration.ofMillis(node.isResting() ? 1000 : 200))) {
+        node.awaitEnd(Duration.ZERO);
         approver.unlessAsking(() -> display.show(node.progress()));
       }
     } finally {

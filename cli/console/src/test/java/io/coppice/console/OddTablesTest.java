@@ -7,6 +7,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -252,7 +253,8 @@ class OddTablesTest {
     Path first = directory.resolve("a.csv");
     Path second = directory.resolve("b.csv");
     Dataset fitted =
-        Datasets.open(second, Split.TRAIN).preprocess(Datasets.open(first, Split.TRAIN).spec());
+        new Preprocessing(Datasets.open(first, Split.TRAIN).spec())
+            .apply(Datasets.open(second, Split.TRAIN));
     float[] inputs = new float[fitted.sampleSize()];
     fitted.copySample(0, inputs, 0);
     assertThat(inputs).containsExactly(0, 1, 0, 0, 1, 0, 0);

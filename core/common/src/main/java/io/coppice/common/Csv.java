@@ -2,25 +2,38 @@ package io.coppice.common;
 
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /** Writes CSV. Other people choose the texts, so a spreadsheet must not run one as a formula. */
 public final class Csv {
 
   private static final Pattern NUMBER = Pattern.compile("[-+]?+\\d*+[.,]?+\\d*+([eE][-+]?+\\d++)?");
 
-  private static final Pattern NEEDS_QUOTES = Pattern.compile("[\",\r\n]");
-
   private Csv() {}
 
   /** One line, with its line feed. */
   public static String line(List<String> cells) {
-    return cells.stream().map(Csv::cell).collect(Collectors.joining(",", "", "\n"));
+    StringBuilder line = new StringBuilder(16 * cells.size());
+    for (int i = 0; i < cells.size(); i++) {
+      line.append(i == 0 ? "" : ",").append(cell(cells.get(i)));
+    }
+    return line.append('\n').toString();
   }
 
   private static String cell(String text) {
-    String safe = NUMBER.matcher(text).matches() ? text : defused(text);
-    return NEEDS_QUOTES.matcher(safe).find() ? '"' + safe.replace("\"", "\"\"") + '"' : safe;
+    boolean mayBeFormula =
+        !text.isEmpty() && (beginsFormula(text.charAt(0)) || text.charAt(0) <= '"');
+    boolean needsQuotes = false;
+    for (int i = 0; i < text.length(); i++) {
+      char next = text.charAt(i);
+      mayBeFormula |= next == ';' || next < ' ';
+      needsQuotes |= next == '"' || next == ',' || next == '\r' || next == '\n';
+    }
+    String safe = !mayBeFormula || NUMBER.matcher(text).matches() ? text : defused(text);
+    return needsQuotes ? '"' + safe.replace("\"", "\"\"") + '"' : safe;
+  }
+
+  private static boolean beginsFormula(char first) {
+    return first == '-' || first == '+' || first == '=' || first == '@';
   }
 
   /**
@@ -37,7 +50,7 @@ public final class Csv {
         safe[--start] = '\'';
       }
       safe[--start] = next;
-      isFormula = "-+=@".indexOf(next) >= 0 || (isFormula && " \t\n\013\f\r\"".indexOf(next) >= 0);
+      isFormula = beginsFormula(next) || (isFormula && " \t\n\013\f\r\"".indexOf(next) >= 0);
     }
     return (isFormula ? "'" : "") + new String(safe, start, safe.length - start);
   }

@@ -9,6 +9,7 @@ import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.partition.ValidationSplit;
 import io.coppice.data.source.Datasets;
@@ -458,7 +459,7 @@ public final class LocalDataSource implements PartnerData {
       if (parts.isHeldOut()) {
         return Optional.empty();
       }
-      parts.test().preprocess(model, input);
+      new Preprocessing(model).apply(parts.test(), input);
       return Optional.of(parts.test());
     } catch (DataFormatException e) {
       say.info("Models are compared without test data: %s", e.getMessage());

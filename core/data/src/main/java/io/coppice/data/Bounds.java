@@ -1,7 +1,9 @@
 package io.coppice.data;
 
+import io.coppice.common.Numbers;
 import java.util.Optional;
 import java.util.function.IntToDoubleFunction;
+import java.util.function.IntToLongFunction;
 
 /**
  * The range to which the values of one network input are clipped.
@@ -20,14 +22,41 @@ public record Bounds(float low, float high) {
    * @param persons the person id of each sample
    */
   public static Optional<Bounds> of(IntToDoubleFunction values, long[] persons) {
+    return of(Numbers.floats(persons.length, values), persons);
+  }
+
+  /** As {@link #of(IntToDoubleFunction, long[])}. */
+  public static Optional<Bounds> of(float[] values, long[] persons) {
+    return of(values, persons.length, i -> persons[i]);
+  }
+
+  /** As {@link #of(IntToDoubleFunction, long[])}, if each value is of another person. */
+  public static Optional<Bounds> of(float[] values) {
+    return of(values, values.length, i -> i);
+  }
+
+  private static Optional<Bounds> of(float[] values, int count, IntToLongFunction persons) {
     Finder finder = new Finder();
-    for (int i = 0; i < persons.length; i++) {
-      float value = (float) values.applyAsDouble(i);
-      if (!Float.isNaN(value)) {
-        finder.add(persons[i], value);
+    for (int i = 0; i < count; i++) {
+      if (!Float.isNaN(values[i])) {
+        finder.add(persons.applyAsLong(i), values[i]);
       }
     }
     return finder.find();
+  }
+
+  /** Whether a value is within the bounds. NaN is not. */
+  public boolean contain(float value) {
+    return value >= low && value <= high;
+  }
+
+  /** How many values are within the bounds. */
+  public int count(float[] values) {
+    int count = 0;
+    for (float value : values) {
+      count += contain(value) ? 1 : 0;
+    }
+    return count;
   }
 
   /**
@@ -59,7 +88,7 @@ public record Bounds(float low, float high) {
     private final Top lowest = new Top();
 
     void add(long person, float value) {
-      float number = NONE.clamp(value);
+      float number = Float.isNaN(value) ? 0 : value;
       highest.add(person, number);
       lowest.add(person, -number);
     }
@@ -85,9 +114,12 @@ public record Bounds(float low, float high) {
     private int least;
 
     void add(long person, float value) {
-      if (count == values.length && value <= values[least]) {
-        return;
+      if (count < values.length || value > values[least]) {
+        take(person, value);
       }
+    }
+
+    private void take(long person, float value) {
       int at = 0;
       while (at < count && persons[at] != person) {
         at++;

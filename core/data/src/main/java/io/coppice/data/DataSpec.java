@@ -31,8 +31,7 @@ import java.util.stream.IntStream;
 /**
  * The preprocessing that all agents (training clients) of a federated run share: class indices, the
  * table's columns in input order, and their scaling. It is part of the run's definition, because
- * agents would each derive a different one from their own data. {@link Dataset#preprocess} applies
- * it.
+ * agents would each derive a different one from their own data. {@link Preprocessing} applies it.
  *
  * <p>Its JSON is the group {@code data} in a run's file, and the metadata of a model's file.
  *

@@ -15,7 +15,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
@@ -30,7 +29,7 @@ import java.util.stream.Stream;
  * <p>Values are in the order channel, row, column. The pixels of an image are in [0, 1], or
  * normalised by channel. A feature of a table is a channel of one value.
  *
- * <p>A data set starts with raw values and class names. {@link #preprocess} turns them into the
+ * <p>A data set starts with raw values and class names. {@link Preprocessing} turns them into the
  * inputs and class indices of one federated training run.
  */
 public final class Dataset {
@@ -47,6 +46,9 @@ public final class Dataset {
   private final int[] view;
 
   private final List<Diagnostic> notes;
+
+  /** Computed lazily. A race is harmless, as both threads get the same result. */
+  private volatile Proposal proposal;
 
   /**
    * The size of a data set's samples, and its number of classes.
@@ -347,7 +349,7 @@ public final class Dataset {
 
   /** The {@link #position} of each sample. */
   public int[] positions() {
-    return IntStream.range(0, size()).map(this::position).toArray();
+    return view == null ? IntStream.range(0, size()).toArray() : view.clone();
   }
 
   /**
@@ -377,7 +379,7 @@ public final class Dataset {
   }
 
   /** Returns a copy with other values or labels. */
-  private Dataset with(Samples values, int channels, Labels answers, int outputs) {
+  Dataset with(Samples values, int channels, Labels answers, int outputs) {
     Shape changed = new Shape(channels, height(), width(), outputs);
     return new Dataset(changed, values, answers, people, view, notes);
   }
@@ -396,6 +398,11 @@ public final class Dataset {
   public Dataset noting(List<Diagnostic> more) {
     List<Diagnostic> all = Stream.concat(notes.stream(), more.stream()).toList();
     return new Dataset(shape, samples, labels, people, view, all);
+  }
+
+  /** Returns a copy with the notes of other data instead of its own. */
+  Dataset withNotesOf(Dataset other) {
+    return new Dataset(shape, samples, labels, people, view, other.notes);
   }
 
   /** The names of the columns; empty if they have none. */
@@ -536,93 +543,6 @@ public final class Dataset {
     return where(i -> labels.isLabelled(position(i)));
   }
 
-  /**
-   * The data as inputs of a run's network. Agents, evaluation, predictions and checks all use this
-   * method.
-   *
-   * @throws DataFormatException as {@link #preprocess(DataSpec)}
-   */
-  public Dataset preprocess(DataSpec spec, io.coppice.engine.nn.Shape input) {
-    return shaped(input, spec.imageFit()).preprocess(spec);
-  }
-
-  /**
-   * Preprocesses the data for a run with secure aggregation, whose settings may come from a
-   * malicious operator. The choice of label cannot change which rows count as one person. The limit
-   * on samples of unknown classes is either the default or off, because an operator could otherwise
-   * learn their share by trying several limits.
-   *
-   * @throws DataFormatException as {@link #preprocess(DataSpec)}, or if the run reads a column that
-   *     identifies people
-   */
-  public Dataset preprocessPrivately(DataSpec spec, io.coppice.engine.nn.Shape input) {
-    Dataset all = preprocessAll(spec, input);
-    if (spec.target().isEmpty() && spec.leftOut() <= DataSpec.DEFAULT_LEFT_OUT) {
-      checkClasses(spec);
-    }
-    return all.labelled();
-  }
-
-  /**
-   * Fails if too many samples have a class that the run lacks. Rare classes are ignored, because
-   * the failure would reveal that somebody has one.
-   */
-  private void checkClasses(DataSpec spec) {
-    Dataset own = with(samples, labelledBy(spec).labels.numberedAs(spec.classes())).labelled();
-    Set<String> rare = RareValueSuppression.rareClasses(own, own::person);
-    own.where(i -> !rare.contains(own.className(i)))
-        .known(spec, DataSpec.DEFAULT_LEFT_OUT, samples);
-  }
-
-  /**
-   * Preprocesses the data for differential privacy, where no record may cause a failure or change
-   * another record. All samples stay, also those that are not {@linkplain #isKnown known}.
-   *
-   * @throws DataFormatException if a column is missing or identifies people, or a row is in samples
-   *     of several records
-   */
-  public Dataset preprocessByRecord(DataSpec spec, io.coppice.engine.nn.Shape input) {
-    people.checkWindows();
-    return preprocessAll(spec, input);
-  }
-
-  private Dataset preprocessAll(DataSpec spec, io.coppice.engine.nn.Shape input) {
-    Dataset shaped = shaped(input, spec.imageFit());
-    IntFunction<String> names = samples.privateLabels(this, spec);
-    Dataset all =
-        shaped
-            .with(shaped.samples, Labels.usableIn(spec, labels.ids().length, names))
-            .prepare(spec);
-    List<Diagnostic> told =
-        all.labelled().counting(all, ", because they have no label that the run knows.").notes;
-    return new Dataset(all.shape, all.samples, all.labels, people, view, told);
-  }
-
-  /**
-   * All samples as inputs of a run's network, in their order. They need no classes, because the
-   * network will predict them.
-   *
-   * @throws DataFormatException if a column is missing
-   */
-  public Dataset preprocessToPredict(DataSpec spec, io.coppice.engine.nn.Shape input) {
-    Dataset all = shaped(input, spec.imageFit()).labelledBy(spec);
-    return all.with(all.samples, all.channels(), all.labels.orNone(), all.classes()).prepare(spec);
-  }
-
-  /**
-   * The data with a run's class numbers, columns and scaling.
-   *
-   * @throws DataFormatException if a column is missing, or too many samples are of unknown classes
-   */
-  public Dataset preprocess(DataSpec spec) {
-
-    Dataset all = labelledBy(spec);
-    return all.labelled()
-        .counting(all, ", because they have no label.")
-        .prepare(spec)
-        .known(spec, spec.leftOut(), all.samples);
-  }
-
   /** Adds a warning that says how many samples of {@code all} were skipped, and why. */
   Dataset counting(Dataset all, String reason) {
     Diagnostic note =
@@ -633,12 +553,6 @@ public final class Dataset {
             all.size(),
             reason);
     return size() == all.size() ? this : noting(List.of(note));
-  }
-
-  private Dataset labelledBy(DataSpec spec) {
-    Dataset all = labelledBy(spec.label(), spec.target());
-    return all.with(
-        all.samples, all.samples.labelsOf(spec, all.labels).without(samples.hasLabelGap(spec)));
   }
 
   /**
@@ -654,54 +568,6 @@ public final class Dataset {
     return new Dataset(other.shape, other.samples, other.labels, other.people, view, notes);
   }
 
-  private Dataset prepare(DataSpec spec) {
-    checkColumns(spec);
-    Notes warnings = new Notes();
-    Samples prepared = samples.asInputs(spec, warnings);
-    int channels = spec.columns().isEmpty() ? shape.channels() : spec.inputs();
-    if (!spec.scaling().isNone()) {
-      if (spec.means().size() != channels) {
-        throw new DataFormatException(
-            "There are %d features; the run has means for %d.", channels, spec.means().size());
-      }
-      prepared = new Samples.Scaled(prepared, spec.scaling(), shape.height() * shape.width());
-    }
-    Labels answers =
-        spec.target().map(labels::scaledBy).orElseGet(() -> labels.numberedAs(spec.classes()));
-    return with(prepared, channels, answers, spec.outputs()).noting(warnings.list());
-  }
-
-  public void checkColumns(DataSpec spec) {
-    if (spec.columns().isEmpty() && !features().isEmpty()) {
-      throw new DataFormatException(
-          "The run does not name the columns of its tables, so its agents could mix them up;"
-              + " 'coppice data check TABLE --definition' prints what its definition needs.");
-    }
-    if (!spec.columns().isEmpty() && features().isEmpty()) {
-      throw new DataFormatException(
-          "The run needs a table with the columns %s, but these data have no column names.",
-          DataSpec.listed(spec.columns().stream().map(Feature::name).toList()));
-    }
-  }
-
-  /** Leaves out the samples whose class the run does not know, unless there are too many. */
-  private Dataset known(DataSpec spec, double leftOut, Samples read) {
-    Dataset known = where(this::isKnown);
-    if (known.size() == size()) {
-      return this;
-    }
-    int first = IntStream.range(0, size()).filter(i -> !isKnown(i)).findFirst().orElseThrow();
-    Labels.Name unknown = labels.classes().get(labels.ids()[position(first)]);
-    String reason =
-        String.format(
-            "%sThere is no class '%s' in this run; its classes are %s.",
-            unknown.place(), unknown.name(), DataSpec.listed(spec.classes()));
-    if (size() - known.size() > leftOut * size()) {
-      throw new DataFormatException("%s%s", reason, read.adviceOnClasses(spec));
-    }
-    return known.counting(this, ". " + reason);
-  }
-
   /** The settings that {@link #proposal} suggests for a run on this data. */
   public DataSpec spec() {
     return proposal().spec();
@@ -714,7 +580,10 @@ public final class Dataset {
    * @throws DataFormatException if the classes are unknown
    */
   public Proposal proposal() {
-    return Proposal.of(this);
+    if (proposal == null) {
+      proposal = Proposal.of(this);
+    }
+    return proposal;
   }
 
   Set<String> rareClasses() {

@@ -15,8 +15,8 @@ record DenseIds(int[] ids, int count) {
   static DenseIds of(int size, IntToLongFunction key) {
     int[] ids = new int[size];
     long[] keys = new long[size];
-    int bits = Integer.SIZE + 1 - Integer.numberOfLeadingZeros(size);
-    int[] slots = new int[1 << bits]; // a hash table of id + 1, at most half full
+    int bits = Integer.SIZE - Integer.numberOfLeadingZeros(size + size / 2 + 1);
+    int[] slots = new int[1 << bits]; // a hash table of id + 1, at most two thirds full
     int count = 0;
     for (int i = 0; i < size; i++) {
       long own = key.applyAsLong(i);

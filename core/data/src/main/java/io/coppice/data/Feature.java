@@ -217,8 +217,8 @@ public sealed interface Feature {
 
     /** Returns the cell's value, or NaN if it is a code for a missing value. */
     public float value(float cell) {
-      for (double code : gaps) {
-        if (cell == (float) code) {
+      for (int i = 0; i < gaps.size(); i++) {
+        if (cell == gaps.get(i).floatValue()) {
           return Float.NaN;
         }
       }

@@ -312,7 +312,15 @@ public record Labels(
 
   /** Counts the given samples by class name. */
   public Map<String, Long> counts(IntStream samples) {
-    return samples.boxed().collect(Collectors.groupingBy(this::name, Collectors.counting()));
+    long[] byId = new long[classes.size() + 1];
+    samples.forEach(sample -> byId[ids[sample] - NONE]++);
+    Map<String, Long> counts = new HashMap<>();
+    for (int id = NONE; id < classes.size(); id++) {
+      if (byId[id - NONE] > 0) {
+        counts.merge(id == NONE ? "" : classes.get(id).name(), byId[id - NONE], Long::sum);
+      }
+    }
+    return counts;
   }
 
   private static boolean isNumber(String name) {

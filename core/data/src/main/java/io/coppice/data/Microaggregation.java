@@ -4,10 +4,8 @@ import static io.coppice.common.Numbers.floats;
 
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.Optional;
 import java.util.function.DoubleUnaryOperator;
-import java.util.stream.IntStream;
 
 /**
  * Rounds one input to values that at least five people share (microaggregation). Clipping alone is
@@ -21,55 +19,60 @@ public final class Microaggregation {
 
   private final float[] levels;
 
+  /** The number of values in each group. */
+  private final long[] sizes;
+
   /**
    * Sorts the values into groups of at least five people.
    *
    * @param persons the person that each value belongs to
    */
   public Microaggregation(float[] values, long[] persons) {
-    this(
-        values, persons, Bounds.of(i -> Bounds.NONE.clamp(values[i]), persons).orElse(Bounds.NONE));
+    this(clipped(values, persons), persons, Bounds.NONE);
   }
 
-  private Microaggregation(float[] values, long[] persons, Bounds bounds) {
-    // Sorts indexes by value in one array, because a column of a series has millions of values.
-    long[] sorted = new long[values.length];
-    Arrays.setAll(sorted, i -> (long) sortable(bounds.clamp(values[i]) + 0f) << 32 | i);
-    Arrays.sort(sorted);
-    float[] highest = new float[values.length / RareValueSuppression.MIN_PEOPLE];
+  private static float[] clipped(float[] values, long[] persons) {
+    float[] known = floats(values.length, i -> Bounds.NONE.clamp(values[i]));
+    Bounds bounds = Bounds.of(known, persons).orElse(Bounds.NONE);
+    return floats(known.length, i -> bounds.clamp(known[i]));
+  }
+
+  /** Groups only the values within the bounds. */
+  private Microaggregation(float[] values, long[] persons, Bounds kept) {
+    SortedValues sorted = SortedValues.of(values, kept);
+    float[] highest = new float[sorted.size() / RareValueSuppression.MIN_PEOPLE];
     float[] shared = new float[highest.length];
+    long[] counts = new long[highest.length + 1];
     int groups = 0;
-    Set<Long> group = new HashSet<>();
+    FewPeople group = new FewPeople();
+    FewPeople ofValue = new FewPeople();
     DoubleSummaryStatistics own = new DoubleSummaryStatistics();
-    // People above the last complete group join it, but do not change its value.
-    for (int start = 0, end = 0; start < sorted.length; start = end) {
-      float value = bounds.clamp(values[(int) sorted[start]]) + 0f;
-      Set<Long> people = new HashSet<>();
-      for (; end < sorted.length && sorted[end] >> 32 == sorted[start] >> 32; end++) {
-        if (people.size() < RareValueSuppression.MIN_PEOPLE) {
-          people.add(persons[(int) sorted[end]]);
+    for (int start = 0, end = 0; start < sorted.size(); start = end) {
+      float value = sorted.value(start);
+      ofValue.clear();
+      for (; end < sorted.size() && sorted.value(end) == value; end++) {
+        if (ofValue.areFew()) {
+          ofValue.add(persons[sorted.index(end)]);
+          group.add(persons[sorted.index(end)]);
         }
       }
-      group.addAll(people);
+      counts[groups] += end - start;
       own.accept(value);
-      if (group.size() >= RareValueSuppression.MIN_PEOPLE) {
+      if (!group.areFew()) {
         // A value that five people share stays exact, because the group's mean would reveal the
         // rarer values that were merged with it.
-        boolean isFrequent = people.size() == RareValueSuppression.MIN_PEOPLE;
         highest[groups] = value;
-        shared[groups++] = isFrequent ? value : (float) own.getAverage();
+        shared[groups++] = ofValue.areFew() ? (float) own.getAverage() : value;
         group.clear();
         own = new DoubleSummaryStatistics();
       }
     }
+    if (groups > 0) { // people above the last complete group join it, but do not change its value
+      counts[groups - 1] += counts[groups];
+    }
     this.ends = Arrays.copyOf(highest, groups);
     this.levels = Arrays.copyOf(shared, groups);
-  }
-
-  /** An integer that sorts like the float. */
-  private static int sortable(float value) {
-    int bits = Float.floatToIntBits(value);
-    return bits < 0 ? bits ^ Integer.MAX_VALUE : bits;
+    this.sizes = Arrays.copyOf(counts, groups);
   }
 
   /**
@@ -84,24 +87,40 @@ public final class Microaggregation {
     if (known.levels.length == 0) {
       return _ -> Double.NaN;
     }
-    IntStream lacking = IntStream.range(0, values.length).filter(i -> Float.isNaN(values[i]));
-    float missing =
-        RareValueSuppression.areFew(lacking, i -> persons[i])
-            ? known.levels[known.levels.length / 2]
-            : Float.NaN;
+    float missing = lackFew(values, persons) ? known.levels[known.levels.length / 2] : Float.NaN;
     return value -> Double.isNaN(value) ? missing : known.round((float) value);
+  }
+
+  /**
+   * The piecewise-linear encoding of a column's cells, after they are rounded as in {@link
+   * #ofCells}.
+   *
+   * @param columns the table's number of features
+   */
+  public static Optional<PiecewiseLinearEncoding> ramps(
+      float[] values, long[] persons, int columns) {
+    Microaggregation known = ofUsual(values, persons);
+    double[] levels = new double[known.levels.length];
+    Arrays.setAll(levels, i -> known.levels[i]);
+    int most = PiecewiseLinearEncoding.mostRamps(Arrays.stream(known.sizes).sum(), columns);
+    return PiecewiseLinearEncoding.withAtMost(most, levels, known.sizes, !lackFew(values, persons));
+  }
+
+  /** Whether fewer than five people have a missing value. */
+  private static boolean lackFew(float[] values, long[] persons) {
+    FewPeople lacking = new FewPeople();
+    for (int i = 0; i < values.length && lacking.areFew(); i++) {
+      if (Float.isNaN(values[i])) {
+        lacking.add(persons[i]);
+      }
+    }
+    return lacking.areFew();
   }
 
   /** Groups all values except missing ones and outliers. */
   private static Microaggregation ofUsual(float[] values, long[] persons) {
-    Bounds usual = Bounds.of(i -> values[i], persons).orElse(Bounds.NONE).widened();
-    int[] kept =
-        IntStream.range(0, values.length)
-            .filter(i -> usual.clamp(values[i]) == values[i])
-            .toArray();
-    float[] own = floats(kept.length, i -> values[kept[i]]);
     return new Microaggregation(
-        own, Arrays.stream(kept).mapToLong(i -> persons[i]).toArray(), Bounds.NONE);
+        values, persons, Bounds.of(values, persons).orElse(Bounds.NONE).widened());
   }
 
   /** Rounds a value to that of its group; 0 if there are fewer than five people in all. */

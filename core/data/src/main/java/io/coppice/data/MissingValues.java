@@ -25,17 +25,27 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
   private static final Set<String> NO_NUMBERS =
       Set.of("-", "--", "\u2013", "\u2014", ".", "..", "*", "none", "unknown", "missing", "k.a.");
 
-  private static final int MAX_DEFAULT_WORD_CHARS = 7;
+  /** By the low bits of a first character, a bit for the length of each marker that has it. */
+  private static final int[] LENGTHS = new int[128];
 
-  /** Whether a word means a missing value where all other cells are numbers. */
-  public static boolean isNoNumber(String text) {
-    return mayBeUsual(text) && NO_NUMBERS.contains(text.toLowerCase(Locale.ROOT));
+  static {
+    Stream.concat(DEFAULT_WORDS.stream(), NO_NUMBERS.stream())
+        .forEach(word -> LENGTHS[word.charAt(0) % LENGTHS.length] |= 1 << word.length());
   }
 
-  /** A fast pre-check for a default marker. Most cells fail it, because they end in a digit. */
-  private static boolean mayBeUsual(String text) {
-    return text.length() <= MAX_DEFAULT_WORD_CHARS
-        && !Character.isDigit(text.charAt(text.length() - 1));
+  /** Whether a word means a missing value where all other cells are numbers. */
+  public static boolean isNoNumber(CharSequence text) {
+    return mayBeUsual(text) && NO_NUMBERS.contains(lower(text));
+  }
+
+  /** Rules out nearly all cells without making a string of them. */
+  private static boolean mayBeUsual(CharSequence text) {
+    int lengths = LENGTHS[Character.toLowerCase(text.charAt(0)) % LENGTHS.length];
+    return text.length() < Integer.SIZE && (lengths & (1 << text.length())) != 0;
+  }
+
+  private static String lower(CharSequence text) {
+    return text.toString().toLowerCase(Locale.ROOT);
   }
 
   /** The default markers, plus the user's own words and numbers. */
@@ -61,8 +71,8 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
   }
 
   /** Whether the owner has stated that this word means a missing value. */
-  public boolean isStated(String word) {
-    return !words.isEmpty() && words.contains(word.toLowerCase(Locale.ROOT));
+  public boolean isStated(CharSequence word) {
+    return !words.isEmpty() && words.contains(lower(word));
   }
 
   /**
@@ -71,14 +81,14 @@ public record MissingValues(Set<String> words, Set<Float> numbers, Set<String> u
    * @param text the cell's trimmed text
    * @param number the cell's numeric value; NaN if the text is not a number
    */
-  public boolean contain(String text, float number) {
+  public boolean contain(CharSequence text, float number) {
     if (!Float.isNaN(number)) {
       return !numbers.isEmpty() && numbers.contains(number);
     }
     if (text.isEmpty()) {
       return true;
     }
-    return isStated(text) || (mayBeUsual(text) && usual.contains(text.toLowerCase(Locale.ROOT)));
+    return isStated(text) || (mayBeUsual(text) && usual.contains(lower(text)));
   }
 
   /** Whether a cell with this text is a missing value. */

@@ -44,8 +44,26 @@ public final class Moments {
 
   public static Moments of(double[] numbers) {
     Moments moments = new Moments();
-    Arrays.stream(numbers).forEach(number -> moments.add(number, 1));
+    for (double number : numbers) {
+      moments.add(number, 1);
+    }
     return moments;
+  }
+
+  /** The moments of the cells within the bounds. */
+  public static Moments of(float[] cells, Bounds kept) {
+    Moments moments = new Moments();
+    for (float cell : cells) {
+      if (kept.contain(cell)) {
+        moments.add(cell, 1);
+      }
+    }
+    return moments;
+  }
+
+  /** How many numbers there were. */
+  public long count() {
+    return count;
   }
 
   /**
@@ -56,7 +74,7 @@ public final class Moments {
    * @param persons the person that each number belongs to
    * @return none if fewer than five people have one
    */
-  public static double[] withoutOutliers(double[] numbers, long[] persons) {
+  static double[] withoutOutliers(double[] numbers, long[] persons) {
     return Bounds.of(i -> numbers[i], persons).map(Bounds::widened).stream()
         .flatMapToDouble(
             usual -> Arrays.stream(numbers).filter(x -> usual.clamp((float) x) == (float) x))

@@ -1,9 +1,9 @@
 package io.coppice.data;
 
+import com.fasterxml.jackson.core.io.NumberInput;
 import java.math.BigDecimal;
 import java.text.Normalizer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.List;
 
 /**
  * Whether a file writes numbers with a decimal point or a decimal comma. The other mark separates
@@ -13,39 +13,24 @@ public enum Notation {
   POINT('.', ','),
   COMMA(',', '.');
 
-  private static final String CURRENCIES = "CHF|EUR|GBP|USD";
+  private static final List<String> CURRENCIES = List.of("CHF", "EUR", "GBP", "USD");
 
-  /** Currency and percent signs around a number, which are ignored. */
-  private static final String UNIT = "(?:[%$€£¥₹\\s\\u00a0\\u202f]|" + CURRENCIES + ")*+";
-
-  /** Longer cells are not parsed as numbers, because the parser is recursive. */
+  /** Longer cells are not numbers. */
   private static final int MAX_CHARS = 100;
 
-  private static final int MAX_FAST_DIGITS = 15;
+  /** A double holds a whole number of so many digits exactly. */
+  private static final int EXACT_DIGITS = 15;
+
   private static final double[] POWERS = {
     1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15
   };
 
   private final char decimal;
-  private final Pattern form;
+  private final char thousands;
 
   Notation(char decimal, char thousands) {
     this.decimal = decimal;
-    String mark = "[" + thousands + " '’\\u00a0\\u202f]";
-    this.form =
-        Pattern.compile(
-            "(?:[<>≤≥]=?)?"
-                + UNIT
-                + "([-+\u2212]?)"
-                + UNIT
-                + "((?:[1-9]\\d{0,2}(?:"
-                + mark
-                + "\\d{2,3})*"
-                + mark
-                + "\\d{3}|\\d+)?)(?:["
-                + decimal
-                + "](\\d*))?([eE][-+]?\\d{1,3})?"
-                + UNIT);
+    this.thousands = thousands;
   }
 
   /**
@@ -56,8 +41,9 @@ public enum Notation {
   }
 
   /** Whether a cell starts with a comparison sign, like the detection limit {@code <2.0}. */
-  public static boolean isLimit(String text) {
-    return !text.isEmpty() && "<>≤≥".indexOf(text.charAt(0)) >= 0;
+  public static boolean isLimit(CellText text) {
+    char first = text.charOrZero(0);
+    return first == '<' || first == '>' || first == '≤' || first == '≥';
   }
 
   /** A number as the name of a class or category: 3.0 is 3. */
@@ -83,61 +69,124 @@ public enum Notation {
     return (float) exact(text);
   }
 
-  /** The number in a cell in double precision, which times need; NaN if it is not a number. */
-  public double exact(String text) {
-    double simple = simple(text);
-    return Double.isNaN(simple) ? general(text) : simple;
+  /** As {@link #number(String)}. */
+  public float number(CellText text) {
+    return (float) parse(text);
   }
 
-  /** The fast path for digits with at most one decimal mark. Returns NaN for all other cells. */
-  private double simple(String text) {
-    boolean isNegative = !text.isEmpty() && text.charAt(0) == '-';
-    long digits = 0;
-    int point = -1;
-    int start = isNegative ? 1 : 0;
-    int length = text.length() - start;
-    if (length == 0 || length > MAX_FAST_DIGITS) {
+  /** The number in a cell in double precision, which times need; NaN if it is not a number. */
+  public double exact(String text) {
+    return parse(CellText.of(text));
+  }
+
+  /**
+   * Reads cells such as {@code 12}, {@code <2.5e-3}, {@code -$1,234.50}, {@code (7 %)} and {@code
+   * true}.
+   */
+  private double parse(CellText text) {
+    int length = text.length();
+    if (length == 0 || length > MAX_CHARS) {
       return Double.NaN;
     }
-    for (int i = start; i < text.length(); i++) {
-      char c = text.charAt(i);
-      if (c >= '0' && c <= '9') {
-        digits = digits * 10 + c - '0';
-      } else if (c == decimal && point < 0 && length > 1) {
-        point = i;
-      } else {
-        return Double.NaN;
-      }
+    if (text.charAt(0) == '(' && text.charAt(length - 1) == ')') { // negative, in accounting
+      return -parse(text.subSequence(1, length - 1));
     }
-    double value = point < 0 ? digits : digits / POWERS[text.length() - 1 - point];
+    int start = afterSigns(text, !isLimit(text) ? 0 : text.charOrZero(1) == '=' ? 2 : 1);
+    char sign = text.charOrZero(start);
+    boolean isNegative = sign == '-' || sign == '\u2212';
+    start = isNegative || sign == '+' ? afterSigns(text, start + 1) : start;
+    int point = afterGroups(text, start);
+    int last = text.charOrZero(point) == decimal ? text.afterDigits(point + 1) : point;
+    if (point == start && last <= point + 1) {
+      return truth(text);
+    }
+    int end = afterExponent(text, last);
+    if (afterSigns(text, end) < length) {
+      return Double.NaN;
+    }
+    double value = value(text.subSequence(start, end), Math.max(0, last - point - 1), end > last);
     return isNegative ? -value : value;
   }
 
-  private static boolean startsWithCurrency(String text) {
-    return text.length() > 3 && CURRENCIES.contains(text.substring(0, 3));
+  private static double truth(CellText text) {
+    char last = Character.toLowerCase(text.charAt(text.length() - 1));
+    String word = last == 'e' && text.length() <= "false".length() ? text.toString() : "";
+    return word.equalsIgnoreCase("true") ? 1 : word.equalsIgnoreCase("false") ? 0 : Double.NaN;
   }
 
-  private double general(String text) {
-    if (text.isEmpty() || text.length() > MAX_CHARS) {
-      return Double.NaN;
+  /** Skips currencies, percent signs and blanks, which are ignored around a number. */
+  private static int afterSigns(CellText text, int index) {
+    int at = index;
+    for (int length = signLength(text, at); length > 0; length = signLength(text, at)) {
+      at += length;
     }
-    if (Character.isLetter(text.charAt(0)) && !startsWithCurrency(text)) { // avoids the regex
-      return text.equalsIgnoreCase("true") ? 1 : text.equalsIgnoreCase("false") ? 0 : Double.NaN;
+    return at;
+  }
+
+  private static int signLength(CellText text, int index) {
+    char first = text.charOrZero(index);
+    if (first == 0 || (first >= '+' && first <= '9')) {
+      return 0;
     }
-    if (text.startsWith("(") && text.endsWith(")")) { // a negative number in accounting
-      return -general(text.substring(1, text.length() - 1));
+    return switch (first) {
+      case '%', '$', '€', '£', '¥', '₹', ' ', '\t', '\n', '\013', '\f', '\r', '\u00a0', '\u202f' ->
+          1;
+      case 'C', 'E', 'G', 'U' ->
+          CURRENCIES.stream().anyMatch(code -> text.hasAt(index, code)) ? 3 : 0;
+      default -> 0;
+    };
+  }
+
+  /** The end of a whole number. Its last group has three digits, and in India the others two. */
+  private int afterGroups(CellText text, int start) {
+    int end = text.afterDigits(start);
+    boolean mayBeGrouped = end > start && end - start <= 3 && text.charAt(start) != '0';
+    for (int at = end; mayBeGrouped && at < text.length() && isGroupMark(text.charAt(at)); ) {
+      int digits = text.afterDigits(at + 1) - at - 1;
+      mayBeGrouped = digits == 2 || digits == 3;
+      at += 1 + digits;
+      end = digits == 3 ? at : end;
     }
-    Matcher parts = form.matcher(text);
-    if (!parts.matches()) {
-      return Double.NaN;
+    return end;
+  }
+
+  private boolean isGroupMark(char mark) {
+    return mark == thousands
+        || mark == ' '
+        || mark == '\''
+        || mark == '’'
+        || mark == '\u00a0'
+        || mark == '\u202f';
+  }
+
+  private static int afterExponent(CellText text, int index) {
+    if (text.charOrZero(index) != 'e' && text.charOrZero(index) != 'E') {
+      return index;
     }
-    String whole = parts.group(2).replaceAll("\\D", "");
-    String decimals = parts.group(3) == null ? "" : parts.group(3);
-    if (whole.isEmpty() && decimals.isEmpty()) {
-      return Double.NaN;
+    char sign = text.charOrZero(index + 1);
+    int start = index + (sign == '-' || sign == '+' ? 2 : 1);
+    int digits = text.afterDigits(start) - start;
+    return digits >= 1 && digits <= 3 ? start + digits : index;
+  }
+
+  /** The nearest double to a well-formed number without a sign. */
+  private double value(CellText number, int decimals, boolean hasExponent) {
+    if (number.length() <= EXACT_DIGITS && !hasExponent) {
+      long digits = 0;
+      for (int i = 0; i < number.length(); i++) {
+        char next = number.charAt(i);
+        digits = next >= '0' && next <= '9' ? 10 * digits + next - '0' : digits;
+      }
+      return digits / POWERS[decimals]; // both are exact, so it rounds only once
     }
-    String exponent = parts.group(4) == null ? "" : parts.group(4);
-    double value = Double.parseDouble("0" + whole + "." + decimals + "0" + exponent);
-    return parts.group(1).isEmpty() || parts.group(1).equals("+") ? value : -value;
+    char[] plain = new char[number.length()];
+    int length = 0;
+    for (int i = 0; i < plain.length; i++) {
+      char next = number.charAt(i);
+      if (!isGroupMark(next)) {
+        plain[length++] = next == decimal ? '.' : next;
+      }
+    }
+    return NumberInput.parseDouble(plain, 0, length, /* useFastParser= */ true);
   }
 }

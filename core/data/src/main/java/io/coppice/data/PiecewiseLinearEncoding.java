@@ -113,27 +113,24 @@ public record PiecewiseLinearEncoding(
    * @param histogram the number of rows with each value. Some values are published as knots, so at
    *     least five people must share each
    * @param missing the number of rows without a value
-   * @param columns the table's number of features, at least 1; wide tables get fewer ramps per
-   *     column
+   * @param ramps the most ramps, as {@link #mostRamps} gives them
    * @return empty if fewer than five rows differ from the others
    */
-  public static Optional<PiecewiseLinearEncoding> of(
-      SortedMap<Double, Long> histogram, long missing, int columns) {
-    long rows = histogram.values().stream().mapToLong(count -> count).sum();
-    return withAtMost(mostRamps(rows, columns), histogram, missing);
+  public static Optional<PiecewiseLinearEncoding> withAtMost(
+      int ramps, SortedMap<Double, Long> histogram, long missing) {
+    double[] values = histogram.keySet().stream().mapToDouble(value -> value).toArray();
+    long[] counts = histogram.values().stream().mapToLong(count -> count).toArray();
+    return withAtMost(ramps, values, counts, missing >= RareValueSuppression.MIN_PEOPLE);
   }
 
-  /** How many ramps each column of a table may have. */
+  /** How many ramps each column of a table may have. Wide tables get fewer. */
   public static int mostRamps(long rows, int columns) {
     long share = Math.ceilDiv(Math.min(rows / ROWS_PER_INPUT, MAX_OF_A_TABLE), columns);
     return Math.clamp(share, 2, MAX_RAMPS);
   }
 
-  /** As {@link #of}, with a limit for the number of ramps. */
-  public static Optional<PiecewiseLinearEncoding> withAtMost(
-      int ramps, SortedMap<Double, Long> histogram, long missing) {
-    double[] values = histogram.keySet().stream().mapToDouble(value -> value).toArray();
-    long[] counts = histogram.values().stream().mapToLong(count -> count).toArray();
+  static Optional<PiecewiseLinearEncoding> withAtMost(
+      int ramps, double[] values, long[] counts, boolean marksMissing) {
     long rows = Arrays.stream(counts).sum();
     if (rows < 2 * RareValueSuppression.MIN_PEOPLE) {
       return Optional.empty();
@@ -159,11 +156,7 @@ public record PiecewiseLinearEncoding(
     // The 10 % margin keeps the deviation above its minimum after rounding.
     double deviation = Math.max(Math.sqrt(variance), 1.1 * leastDeviation(means));
     return Optional.of(
-        new PiecewiseLinearEncoding(
-            knots,
-            means,
-            Moments.rounded(deviation, 2),
-            missing >= RareValueSuppression.MIN_PEOPLE));
+        new PiecewiseLinearEncoding(knots, means, Moments.rounded(deviation, 2), marksMissing));
   }
 
   /** Eight equal ramps, for values that are spread evenly over a range. */

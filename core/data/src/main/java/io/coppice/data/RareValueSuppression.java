@@ -3,16 +3,13 @@ package io.coppice.data;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
-import io.coppice.common.random.SplitMix64;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.function.IntFunction;
+import java.util.TreeSet;
 import java.util.function.IntToLongFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -51,18 +48,6 @@ public final class RareValueSuppression {
   /** Whether some samples belong to fewer than five people. */
   public static boolean areFew(IntStream samples, IntToLongFunction persons) {
     return samples.mapToLong(persons).distinct().limit(MIN_PEOPLE).count() < MIN_PEOPLE;
-  }
-
-  /** How many different people have each category. */
-  public static Map<String, Integer> countPeople(
-      int samples, IntFunction<String> words, IntToLongFunction persons) {
-    IntToLongFunction pair =
-        i -> SplitMix64.seed(SplitMix64.seed(words.apply(i)), persons.applyAsLong(i));
-    Map<String, Integer> counts = new HashMap<>();
-    for (int first : DenseIds.of(samples, pair).firsts()) {
-      counts.merge(words.apply(first), 1, Integer::sum);
-    }
-    return counts;
   }
 
   /**
@@ -200,15 +185,15 @@ public final class RareValueSuppression {
 
   /** The classes that one to four people have. */
   static Set<String> rareClasses(Dataset data, IntToLongFunction persons) {
-    Map<String, Set<Long>> people = new TreeMap<>();
+    Map<String, FewPeople> people = new HashMap<>();
     for (int i = 0; i < data.size(); i++) {
-      Set<Long> found = people.computeIfAbsent(data.className(i), _ -> new HashSet<>());
-      if (found.size() < MIN_PEOPLE) {
+      FewPeople found = people.computeIfAbsent(data.className(i), _ -> new FewPeople());
+      if (found.areFew()) {
         found.add(persons.applyAsLong(i));
       }
     }
-    people.values().removeIf(found -> found.size() == MIN_PEOPLE);
-    return people.keySet();
+    people.values().removeIf(found -> !found.areFew());
+    return new TreeSet<>(people.keySet());
   }
 
   /**

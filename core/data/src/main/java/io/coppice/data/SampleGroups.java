@@ -248,7 +248,11 @@ public class SampleGroups {
 
   private static int largest(int[] groups) {
     int[] sizes = new int[groups.length];
-    return Arrays.stream(groups).map(group -> ++sizes[group]).max().orElse(0);
+    int largest = 0;
+    for (int group : groups) {
+      largest = Math.max(largest, ++sizes[group]);
+    }
+    return largest;
   }
 
   private static int root(int[] parents, int sample) {

@@ -31,7 +31,8 @@ class DataToPredictTest {
 
   private Dataset table(String text) throws IOException {
     Path file = Files.writeString(directory.resolve("new.csv"), text);
-    return Datasets.open(file, Split.TEST).preprocessToPredict(ILLNESS, new Shape(1, 1, 1));
+    return new Preprocessing(ILLNESS)
+        .toPredict(Datasets.open(file, Split.TEST), new Shape(1, 1, 1));
   }
 
   @Test
@@ -60,7 +61,7 @@ class DataToPredictTest {
     DataSpec price =
         DataSpec.ofTable(Optional.of("price"), List.of(), ILLNESS.columns())
             .predicting(new Target(10, 3, "EUR"));
-    Dataset data = found.preprocessToPredict(price, new Shape(1, 1, 1));
+    Dataset data = new Preprocessing(price).toPredict(found, new Shape(1, 1, 1));
     assertThat(data.targetValue(0)).isEqualTo(-1);
     assertThat(IntStream.range(0, 2).mapToObj(data::isKnown)).containsExactly(true, false);
   }
@@ -73,8 +74,8 @@ class DataToPredictTest {
     assertThatThrownBy(() -> Datasets.open(directory, Split.TRAIN))
         .hasMessageContaining("has all its 2 images in one folder;");
     Dataset data =
-        Datasets.open(directory, Split.TEST)
-            .preprocessToPredict(DataSpec.numbered(2), new Shape(3, 4, 4));
+        new Preprocessing(DataSpec.numbered(2))
+            .toPredict(Datasets.open(directory, Split.TEST), new Shape(3, 4, 4));
     assertThat(data.sampleSize()).isEqualTo(48);
     assertThat(data.name(1)).isEqualTo("b.png");
   }
@@ -83,8 +84,8 @@ class DataToPredictTest {
   void arraysNeedNoLabels() {
     Path file = Path.of("src", "test", "resources", "data", "numpy", "files", "x.npy");
     Dataset data =
-        Datasets.open(file, Split.TEST)
-            .preprocessToPredict(DataSpec.numbered(3), new Shape(3, 1, 1));
+        new Preprocessing(DataSpec.numbered(3))
+            .toPredict(Datasets.open(file, Split.TEST), new Shape(3, 1, 1));
     assertThat(data.size()).isEqualTo(4);
     assertThat(data.isKnown(0)).isFalse();
   }

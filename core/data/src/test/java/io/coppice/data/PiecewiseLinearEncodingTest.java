@@ -28,7 +28,11 @@ class PiecewiseLinearEncodingTest {
       int values, IntToLongFunction count, int columns) {
     TreeMap<Double, Long> histogram = new TreeMap<>();
     IntStream.range(0, values).forEach(i -> histogram.put((double) i, count.applyAsLong(i)));
-    return PiecewiseLinearEncoding.of(histogram, 0, columns);
+    return PiecewiseLinearEncoding.withAtMost(
+        PiecewiseLinearEncoding.mostRamps(
+            histogram.values().stream().mapToLong(Long::longValue).sum(), columns),
+        histogram,
+        0);
   }
 
   private Dataset table(int rows, IntFunction<Object> cell) throws IOException {
@@ -64,7 +68,7 @@ class PiecewiseLinearEncodingTest {
   void aColumnHasMean0AndVariance1() throws IOException {
     Random random = new Random(1);
     Dataset data = table(2000, _ -> Math.exp(3 * random.nextGaussian()));
-    Dataset fitted = data.preprocess(data.spec());
+    Dataset fitted = new Preprocessing(data.spec()).apply(data);
     int inputs = data.spec().inputs();
     float[] all = new float[2000 * inputs];
     IntStream.range(0, 2000).forEach(i -> fitted.copySample(i, all, i * inputs));
@@ -80,8 +84,8 @@ class PiecewiseLinearEncodingTest {
   void warnsWhenDataLeaveTheKnots() throws IOException {
     DataSpec spec = table(100, i -> i + 0.5).spec();
 
-    assertThat(table(100, i -> i + 3.5).preprocess(spec).notes()).isEmpty();
-    assertThat(table(100, i -> i + 30.5).preprocess(spec).notes())
+    assertThat(new Preprocessing(spec).apply(table(100, i -> i + 3.5)).notes()).isEmpty();
+    assertThat(new Preprocessing(spec).apply(table(100, i -> i + 30.5)).notes())
         .singleElement()
         .asString()
         .contains("well outside the model's range", "x (23 of 100 outside 2.5 to 97.5)");

@@ -54,7 +54,7 @@ class RareValueSuppressionTest {
 
   private static Dataset protect(Dataset data, DataSpec spec) {
     return RareValueSuppression.protect(
-        data.preprocessPrivately(spec, new Shape(spec.inputs(), 1, data.width())));
+        new Preprocessing(spec).privately(data, new Shape(spec.inputs(), 1, data.width())));
   }
 
   private static List<Float> inputs(Dataset data, int sample) {
@@ -139,7 +139,7 @@ class RareValueSuppressionTest {
     DataSpec narrow = spec(ramps(age - 0.2, age - 0.1, age + 0.1, age + 0.2));
     Dataset ages = patients(p -> "" + p);
 
-    assertThat(alike(ages.preprocess(narrow))).as("in an open run").contains(6L);
+    assertThat(alike(new Preprocessing(narrow).apply(ages))).as("in an open run").contains(6L);
     assertThat(alike(protect(ages, narrow))).allMatch(samples -> samples >= 6 * 5);
   }
 
@@ -257,7 +257,7 @@ class RareValueSuppressionTest {
   void aWildValueSetsNoScaleAndDoesNotRuinAnOpenRun() throws IOException {
     Dataset data = table("x,label", 200, i -> i == 7 ? "1e9,1e9" : i + ".5," + i + ".5");
     assertThat(data.spec().target().orElseThrow().deviation()).isBetween(50.0, 60.0);
-    Dataset fitted = data.preprocess(data.spec().withoutRamps());
+    Dataset fitted = new Preprocessing(data.spec().withoutRamps()).apply(data);
     Dataset used = RareValueSuppression.clipOutliers(fitted);
     assertThat(inputs(used, 7)).containsExactly(10f);
     assertThat(used.targetValue(7)).isEqualTo(10f);

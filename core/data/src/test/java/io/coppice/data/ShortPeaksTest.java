@@ -53,7 +53,7 @@ class ShortPeaksTest {
   private static Dataset protect(Dataset data, Feature feature) {
     DataSpec spec = DataSpec.ofTable(Optional.of("label"), List.of("0", "1"), List.of(feature));
     return RareValueSuppression.protect(
-        data.preprocessPrivately(spec, new Shape(spec.inputs(), 1, WINDOW)));
+        new Preprocessing(spec).privately(data, new Shape(spec.inputs(), 1, WINDOW)));
   }
 
   /** Counts the values of the first channel that are further from 0 than a limit. */

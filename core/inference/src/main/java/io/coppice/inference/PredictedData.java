@@ -6,6 +6,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.image.Images;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.prediction.NewRows;
+import io.coppice.data.table.prediction.RowEncoder;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import java.util.List;
@@ -28,7 +29,8 @@ public final class PredictedData {
         IntStream.range(0, data.samples().areImages() ? data.size() : 0)
             .mapToObj(
                 i ->
-                    judge.ofSample(outputs.inputs(), i, Images.part(data, i).isPresent(), plain(i)))
+                    judge.ofSample(
+                        outputs.inputs(), i, Images.part(data, i).isPresent(), plain(i, List.of())))
             .toList();
   }
 
@@ -36,11 +38,14 @@ public final class PredictedData {
     if (!images.isEmpty()) {
       return images.get(sample);
     }
-    return isBlankRow(sample) ? Prediction.EMPTY : plain(sample);
+    if (rows.isEmpty()) {
+      return plain(sample, List.of());
+    }
+    RowEncoder.Review review = rows.get().review(sample);
+    return review.isEmpty() ? Prediction.EMPTY : plain(sample, review.warnings());
   }
 
-  private Prediction plain(int sample) {
-    List<Diagnostic> warnings = rows.map(table -> table.warnings(sample)).orElse(List.of());
+  private Prediction plain(int sample, List<Diagnostic> warnings) {
     return Prediction.of(model, outputs.predicted(sample), outputs.values(sample), warnings);
   }
 
@@ -52,9 +57,5 @@ public final class PredictedData {
   /** Empty unless the data are a table. */
   public Optional<NewRows> rows() {
     return rows;
-  }
-
-  private boolean isBlankRow(int sample) {
-    return rows.filter(table -> table.isEmpty(sample)).isPresent();
   }
 }

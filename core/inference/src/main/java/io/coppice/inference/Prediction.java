@@ -2,7 +2,6 @@ package io.coppice.inference;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -55,8 +54,10 @@ public record Prediction(
   }
 
   static Prediction of(DataSpec model, int predicted, double[] outputs, List<Diagnostic> warnings) {
-    if (!Arrays.stream(outputs).allMatch(Double::isFinite)) {
-      return none("non-finite-output", "the model's output is not a number");
+    for (double output : outputs) {
+      if (!Double.isFinite(output)) {
+        return none("non-finite-output", "the model's output is not a number");
+      }
     }
     if (model.target().isPresent()) {
       return new Prediction(null, Map.of(), outputs[0], new WarningTexts(warnings));

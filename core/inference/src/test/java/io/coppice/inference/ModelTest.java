@@ -12,6 +12,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.PixelScaling;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -101,8 +102,8 @@ class ModelTest {
     }
     TrainedModel read = OnnxFile.read(file);
     Dataset data =
-        Datasets.open(directory.resolve("data"), Split.TEST)
-            .preprocess(read.data(), COLOURED.stack().input());
+        new Preprocessing(read.data())
+            .apply(Datasets.open(directory.resolve("data"), Split.TEST), COLOURED.stack().input());
     try (Model saved = Model.open(file)) {
       Predictor predictor = new Predictor(COLOURED, read.loss(), read.weights(), 3);
       predictor.read(data, 0, 3);
@@ -191,7 +192,8 @@ class ModelTest {
 
   private PredictedData ofFile(Model model, String table) throws IOException {
     Path csv = Files.writeString(directory.resolve("new.csv"), table);
-    return model.predictAll(Datasets.openToPredict(csv, model.window(), Optional.empty()));
+    return model.predictAll(
+        Datasets.openToPredict(csv, model.window(), Optional.empty(), Optional.empty()));
   }
 
   @Test

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -47,8 +48,8 @@ class TableCasesTest {
 
     Dataset data =
         given.get("private").asBoolean()
-            ? RareValueSuppression.protect(raw.preprocessPrivately(spec, shape))
-            : raw.preprocessToPredict(spec, shape);
+            ? RareValueSuppression.protect(new Preprocessing(spec).privately(raw, shape))
+            : new Preprocessing(spec).toPredict(raw, shape);
 
     float[][] inputs = new float[data.size()][spec.inputs()];
     for (int i = 0; i < inputs.length; i++) {

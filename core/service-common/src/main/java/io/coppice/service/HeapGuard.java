@@ -1,6 +1,8 @@
 package io.coppice.service;
 
+import java.lang.ref.Cleaner;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -8,6 +10,8 @@ import java.util.concurrent.TimeUnit;
  * garbage pile up until the heap has its greatest size.
  */
 public final class HeapGuard {
+
+  private static final Cleaner COLLECTIONS = Cleaner.create();
 
   private HeapGuard() {}
 
@@ -33,7 +37,8 @@ public final class HeapGuard {
     }
     // The mark sinks slowly. Otherwise each round would climb to its peak in many collections.
     long next = hasGrown ? Math.max(java.totalMemory(), bytes - bytes / 20) : bytes;
-    CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS)
-        .execute(() -> keepNear(next, minGrowth));
+    // The heap grows only at a collection, which this garbage reveals. So an idle process sleeps.
+    Executor soon = CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS);
+    COLLECTIONS.register(new Object(), () -> soon.execute(() -> keepNear(next, minGrowth)));
   }
 }

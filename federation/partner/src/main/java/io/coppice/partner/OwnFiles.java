@@ -64,9 +64,9 @@ final class OwnFiles implements PartnerData {
     baseline.onNewSamples();
   }
 
-  void watch(PeriodicTasks tasks) {
-    tasks.every(data.interval(), this::takeNewData);
-    tasks.every(Duration.ofSeconds(1), this::compute);
+  void watch(PeriodicTasks tasks, Rest rest) {
+    tasks.every(data.interval(), () -> takeNewData(rest));
+    tasks.every(Duration.ofSeconds(1), rest.before(this::compute));
   }
 
   void onRuns(Set<String> found, Set<String> open) {
@@ -79,7 +79,7 @@ final class OwnFiles implements PartnerData {
     }
   }
 
-  private void takeNewData() {
+  private void takeNewData(Rest rest) {
     if (isWithdrawn.getAsBoolean() || home.hasWithdrawn()) {
       home.deletePulledRows(); // an export may have finished after consent was withdrawn
       data.forget();
@@ -90,6 +90,7 @@ final class OwnFiles implements PartnerData {
       boolean isRenewed = setup.export().isPresent() && setup.export().get().renewIfDue(data);
       if (isRenewed || data.refresh()) {
         onNewData(List.of());
+        rest.wake();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

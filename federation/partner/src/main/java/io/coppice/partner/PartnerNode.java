@@ -99,6 +99,7 @@ public final class PartnerNode implements AutoCloseable {
           });
 
   private final PeriodicTasks tasks = new PeriodicTasks(this::complain);
+  private final Rest rest;
   private final CountDownLatch ended = new CountDownLatch(1);
   private final AtomicBoolean isReleased = new AtomicBoolean();
   private final LockFile lock;
@@ -559,18 +560,20 @@ public final class PartnerNode implements AutoCloseable {
     agent = new AgentService(log, identity, List.of(), workload, setup.device(), meters);
     verifiers = new RoundVerifiers(log, home, agent, meters);
     progress = new ProgressFollowers(log, home, meters);
+    rest = new Rest(home.directory(), Rest.AWAKE, Rest.LONGEST);
   }
 
   private void takePart() {
     noteWithdrawal();
     RelayTransport.of(log.cluster()).onReconnection(owner::mention);
     RelayTransport.of(log.cluster()).onProgress(owner::progress);
-    tasks.every(LOOK, new RunWatcher());
-    tasks.every(Duration.ofSeconds(2), new QuestionWatcher());
+    RelayTransport.of(log.cluster()).onNews(rest::wake);
+    tasks.every(LOOK, rest.before(new RunWatcher()));
+    tasks.every(Duration.ofSeconds(2), rest.before(new QuestionWatcher()));
     tasks.every(Duration.ofSeconds(2), relay.list()::look);
-    tasks.every(LOOK, () -> relay.terms().reportIfChanged(openRuns()));
+    tasks.every(LOOK, rest.before(() -> relay.terms().reportIfChanged(openRuns())));
     tasks.every(Duration.ofHours(1), this::renewVoucher);
-    files.ifPresent(own -> own.watch(tasks));
+    files.ifPresent(own -> own.watch(tasks, rest));
     detector = new RollbackDetector(consent, log, owner, this::startOver);
     owner.startKeepingNews();
   }
@@ -611,6 +614,9 @@ public final class PartnerNode implements AutoCloseable {
       Answers newest = answers();
       Set<String> found = Set.copyOf(agent.runs());
       Set<String> stillOpen = openRuns();
+      if (!stillOpen.isEmpty()) {
+        rest.wake();
+      }
       // A run that ends early gives back a part of the privacy budget.
       boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
       open = stillOpen;
@@ -868,6 +874,11 @@ public final class PartnerNode implements AutoCloseable {
     return progress.all();
   }
 
+  /** Whether no run is open, and nothing has happened lately. For Coppice's own commands. */
+  public boolean isResting() {
+    return rest.isResting();
+  }
+
   /** What agent and keeper have sent and received since this node started. */
   public Traffic traffic() {
     return RelayTransport.of(log.cluster()).traffic();
@@ -895,6 +906,7 @@ public final class PartnerNode implements AutoCloseable {
   @Override
   public void close() {
     tasks.close();
+    rest.close();
     agent.close();
     keeper.close();
     verifiers.close();

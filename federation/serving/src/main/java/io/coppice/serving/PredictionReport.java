@@ -3,11 +3,14 @@ package io.coppice.serving;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.TextTable;
+import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
+import io.coppice.common.user.WorkStep;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.image.Box;
+import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.prediction.Drift;
@@ -28,8 +31,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.function.Predicate;
-import java.util.stream.IntStream;
 
 /** Prints the prediction for each row or image of new data, and notes on all of them. */
 public final class PredictionReport {
@@ -45,7 +46,12 @@ public final class PredictionReport {
   private final Optional<NewRows> rows;
   private final boolean hasRegions;
   private final Notes aboutPictures = new Notes();
+
+  // What write has found.
   private final BitSet answered = new BitSet();
+  private final PredictionMetrics metrics = new PredictionMetrics();
+  private int unknown;
+  private int dark;
 
   /**
    * Reads the data, and predicts them.
@@ -63,7 +69,8 @@ public final class PredictionReport {
     try (Model opened = card.open()) {
       Dataset whole =
           UserError.reading(
-              "--data", () -> Datasets.openToPredict(path, opened.window(), trainedOn));
+              "--data",
+              () -> Datasets.openToPredict(path, opened.window(), trainedOn, imageInput(card)));
       data =
           hasRegions
               ? UserError.reading(
@@ -78,9 +85,14 @@ public final class PredictionReport {
     }
     answers = predicted.outputs();
     rows = predicted.rows();
-    IntStream.range(0, data.size())
-        .filter(i -> predicted.get(i).isAnswered())
-        .forEach(answered::set);
+  }
+
+  private static Optional<ImageInput> imageInput(ModelCard card) {
+    try {
+      return Optional.of(card.model().imageInput());
+    } catch (DataFormatException _) {
+      return Optional.empty();
+    }
   }
 
   private void noteWholePictures(Model opened) {
@@ -99,7 +111,9 @@ public final class PredictionReport {
         "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
   }
 
-  /** Writes all predictions, and returns the first ten as a table for the terminal. */
+  /**
+   * Writes all predictions, and returns the first ten as a table for the terminal. Call it once.
+   */
   public TextTable write(Writer out, boolean isJson) throws IOException {
     boolean areImages = data.samples().areImages();
     boolean areWindows = rows.isPresent() && data.width() > 1;
@@ -116,28 +130,41 @@ public final class PredictionReport {
     TextTable first = new TextTable(writer.titles().size(), writer.titles().toArray(String[]::new));
     // Users paste the predictions beside their table, so even an unreadable row gets a line.
     BitSet leftOut = data.leftOutRows();
-    for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
-      List<String> cells;
-      if (leftOut.get(row)) {
-        cells = writer.write(List.of(row + 1), LEFT_OUT);
-      } else {
-        int i = next++;
-        List<Object> keys = new ArrayList<>();
-        keys.add(areImages ? data.name(i) : areWindows ? rows.get().line(i) : row + 1);
-        Images.part(data, i)
-            .ifPresent(part -> keys.add(hasRegions ? part.region() : part.box().toString()));
-        rows.ifPresent(table -> keys.addAll(table.cells(i)));
-        if (addsLabel) {
-          keys.add(data.className(i));
+    try (WorkStep step = new WorkStep("writing", data.size() + leftOut.cardinality())) {
+      for (int row = 0, next = 0; next < data.size() || leftOut.get(row); row++) {
+        step.advance();
+        List<String> cells;
+        if (leftOut.get(row)) {
+          metrics.add(LEFT_OUT);
+          cells = writer.write(List.of(row + 1), LEFT_OUT);
+        } else {
+          int i = next++;
+          List<Object> keys = new ArrayList<>();
+          keys.add(areImages ? data.name(i) : areWindows ? rows.get().line(i) : row + 1);
+          Images.part(data, i)
+              .ifPresent(part -> keys.add(hasRegions ? part.region() : part.box().toString()));
+          rows.ifPresent(table -> keys.addAll(table.cells(i)));
+          if (addsLabel) {
+            keys.add(data.className(i));
+          }
+          cells = writer.write(keys, counted(i));
         }
-        cells = writer.write(keys, predicted.get(i));
-      }
-      if (row < SHOWN) {
-        first.row(cells.toArray());
+        if (row < SHOWN) {
+          first.row(cells.toArray());
+        }
       }
     }
     out.flush();
     return first;
+  }
+
+  private Prediction counted(int sample) {
+    Prediction prediction = predicted.get(sample);
+    metrics.add(prediction);
+    answered.set(sample, prediction.isAnswered());
+    unknown += prediction.isUnknown() ? 1 : 0;
+    dark += prediction.isDark() ? 1 : 0;
+    return prediction;
   }
 
   /**
@@ -162,6 +189,7 @@ public final class PredictionReport {
 
   /**
    * Notes and warnings about the predictions as a whole, such as their score and signs of drift.
+   * Call it after {@link #write}.
    *
    * @param tested the model's accuracy on test data, if it is known
    */
@@ -176,9 +204,7 @@ public final class PredictionReport {
 
   private List<Diagnostic> aboutAnswers(OptionalDouble tested) {
     Notes notes = new Notes();
-    PredictionMetrics metrics = new PredictionMetrics();
-    IntStream.range(0, data.size()).mapToObj(predicted::get).forEach(metrics::add);
-    data.leftOutRows().stream().forEach(_ -> metrics.add(LEFT_OUT));
+
     notes.add(metrics.summary());
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
@@ -194,13 +220,13 @@ public final class PredictionReport {
           "On the %s that are not background: %s.",
           Figures.count(objects.length), answers.score(objects));
     }
-    long unknown = count(Prediction::isUnknown);
+
     notes.addIf(
         unknown > 0,
         "Unknown: %s, unlike the training photos.%s",
         Figures.count(unknown, "image"),
         labelled.length > 0 ? " The accuracy counts their nearest class." : "");
-    long dark = count(Prediction::isDark);
+
     notes.warnIf(
         dark > 0,
         "dark",
@@ -214,10 +240,6 @@ public final class PredictionReport {
               checkConfidence(answered.stream().toArray(), accuracy, "on test data", notes));
     }
     return notes.list();
-  }
-
-  private long count(Predicate<Prediction> kind) {
-    return answered.stream().mapToObj(predicted::get).filter(kind).count();
   }
 
   private void checkConfidence(int[] samples, double accuracy, String where, Notes notes) {

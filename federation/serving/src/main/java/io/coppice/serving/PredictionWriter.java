@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Writes predictions one by one, as CSV or as JSON lines. Both have the same columns. */
 final class PredictionWriter {
@@ -30,6 +31,10 @@ final class PredictionWriter {
       JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
 
   private static final String DIAGNOSTICS = "diagnostics";
+
+  /** Each remembers its text, which would be slow to make for every row. */
+  private static final List<BigDecimal> ROUNDED =
+      IntStream.rangeClosed(0, 10_000).mapToObj(i -> BigDecimal.valueOf(i, 4)).toList();
 
   private final Writer out;
   private final boolean isJson;
@@ -143,7 +148,7 @@ final class PredictionWriter {
   }
 
   static BigDecimal rounded(Double probability) {
-    return probability == null ? null : BigDecimal.valueOf(Math.round(1e4 * probability), 4);
+    return probability == null ? null : ROUNDED.get((int) Math.round(1e4 * probability));
   }
 
   static WarningCell warning(Prediction prediction) {
@@ -173,7 +178,8 @@ final class PredictionWriter {
 
   /** Writes a cell for each title; null is an empty one. */
   List<String> write(List<?> cells) throws IOException {
-    List<String> texts = cells.stream().map(cell -> Objects.toString(cell, "")).toList();
+    List<String> texts = new ArrayList<>(cells.size());
+    cells.forEach(cell -> texts.add(Objects.toString(cell, "")));
     if (isJson) {
       Map<String, Object> row = new LinkedHashMap<>();
       cells.forEach(cell -> row.put(titles.get(row.size()), cell));

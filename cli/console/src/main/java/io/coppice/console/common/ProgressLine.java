@@ -1,13 +1,14 @@
 package io.coppice.console.common;
 
 import io.coppice.common.Figures;
+import io.coppice.common.user.WorkStep;
 import java.util.Locale;
 
 /**
  * Shows the progress of a long computation in one line of a terminal. Without a terminal it shows
  * nothing.
  */
-public final class ProgressLine implements AutoCloseable {
+public final class ProgressLine implements AutoCloseable, WorkStep.Display {
 
   /** Shorter computations need no progress line. */
   private static final long PATIENCE_NANOS = 1_000_000_000L;
@@ -37,6 +38,7 @@ public final class ProgressLine implements AutoCloseable {
    *
    * @param fraction in [0, 1]
    */
+  @Override
   public void show(double fraction) {
     if (!isTerminal || System.nanoTime() < due) {
       return;

@@ -1,5 +1,6 @@
 package io.coppice.console.common;
 
+import io.coppice.common.user.WorkStep;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.util.concurrent.Callable;
@@ -35,6 +36,9 @@ public abstract class Subcommand implements Callable<Integer> {
   public final Integer call() throws Exception {
     out = (PlainWriter) spec.commandLine().getOut();
     err = (PlainWriter) spec.commandLine().getErr();
+    if (err.isOnTerminal()) {
+      WorkStep.watch(what -> new ProgressLine(err, what));
+    }
     try {
       execute();
     } finally {

@@ -89,10 +89,12 @@ public record DataReport(Path path, Optional<String> label, boolean isVerbose, P
     if (isVerbose) {
       printDetails(data, spec);
     }
+    // Only whether they are few matters.
     Stream<Dataset> own = parts.isHeldOut() ? Stream.of(data, parts.test()) : Stream.of(data);
     long people =
         own.flatMapToLong(part -> IntStream.range(0, part.size()).mapToLong(part::person))
             .distinct()
+            .limit(DisclosureLimits.MIN_SAMPLES)
             .count();
     finish(
         Stream.concat(notes, ifFew(people, data)),

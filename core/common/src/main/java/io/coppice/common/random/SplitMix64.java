@@ -30,9 +30,14 @@ public final class SplitMix64 implements RandomGenerator {
   public static long seed(long... parts) {
     long seed = 0;
     for (long part : parts) {
-      seed = mix(seed + GOLDEN_GAMMA + mix(part + GOLDEN_GAMMA));
+      seed = extended(seed, part);
     }
     return seed;
+  }
+
+  /** The {@link #seed(long...)} of some numbers and one more, from that of the first ones. */
+  public static long extended(long seed, long part) {
+    return mix(seed + GOLDEN_GAMMA + mix(part + GOLDEN_GAMMA));
   }
 
   /** A number from a name: 64-bit FNV-1a of its UTF-8 bytes, mixed. */

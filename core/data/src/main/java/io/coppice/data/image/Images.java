@@ -5,6 +5,7 @@ import static io.coppice.common.Preconditions.format;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.WorkStep;
 import io.coppice.data.DataFiles;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -109,13 +110,13 @@ public final class Images implements Samples {
    */
   private record Result(Sample sample, Optional<Image> image, String problem, long hash) {
 
-    static Result of(Sample sample, Size size) {
+    static Result of(Sample sample, Size size, ImageFit fit) {
       try {
-        Image image = sample.file.decode(DEFAULT_MAX_SIDE);
+        Image image = sample.file.decode(Math.max(size.height(), size.width()));
         CRC32 sum = new CRC32();
         sum.update(image.pixels());
         long hash = SplitMix64.seed(sum.getValue(), Arrays.hashCode(image.pixels()));
-        Image fitted = image.fitted(ImageFit.CROP, size.height(), size.width());
+        Image fitted = image.fitted(fit, size.height(), size.width());
         return new Result(sample, Optional.of(fitted), "", hash);
       } catch (UnusableException e) {
         return new Result(sample, Optional.empty(), e.getMessage(), 0);
@@ -175,10 +176,28 @@ public final class Images implements Samples {
    */
   public static Dataset read(
       List<Sample> samples, BiFunction<int[], IntToLongFunction, SampleGroups> grouping) {
+    return read(samples, grouping, Optional.empty());
+  }
+
+  private static Dataset read(
+      List<Sample> samples,
+      BiFunction<int[], IntToLongFunction, SampleGroups> grouping,
+      Optional<ImageInput> model) {
     List<Size> sizes = samples.parallelStream().flatMap(Images::size).toList();
-    Size size = usual(sizes);
+    Size size =
+        model
+            .map(input -> new Size(input.shape().height(), input.shape().width()))
+            .orElse(usual(sizes));
+    ImageFit fit = model.map(ImageInput::fit).orElse(ImageFit.CROP);
     checkSize(samples.size(), 3 * size.height() * size.width());
-    List<Result> results = samples.parallelStream().map(sample -> Result.of(sample, size)).toList();
+    List<Result> results;
+    try (WorkStep step = new WorkStep("reading images", samples.size())) {
+      results =
+          samples.parallelStream()
+              .map(sample -> Result.of(sample, size, fit))
+              .peek(_ -> step.advance())
+              .toList();
+    }
     List<Result> good = results.stream().filter(result -> result.image.isPresent()).toList();
     Notes notes = new Notes();
     if (good.size() < results.size()) {
@@ -188,7 +207,7 @@ public final class Images implements Samples {
     good.forEach(result -> labels.add(result.sample.className, () -> result.sample.place));
     int channels =
         good.stream().mapToInt(result -> result.image.get().channels()).max().orElseThrow();
-    Format format = new Format(channels, size.height(), size.width(), ImageFit.CROP);
+    Format format = new Format(channels, size.height(), size.width(), fit);
     boolean isDeep = good.stream().anyMatch(result -> result.image.get().isDeep());
     Pixels pixels = pixels(good.size(), format, isDeep, i -> good.get(i).image.get());
     notes.warnIf(
@@ -211,7 +230,15 @@ public final class Images implements Samples {
 
   /** Decodes images without identifiers of people. Leaves out broken ones. */
   public static Dataset read(List<Sample> samples) {
-    return read(samples, (rows, content) -> new SampleGroups(rows.length, content));
+    return readFor(samples, Optional.empty());
+  }
+
+  /**
+   * As {@link #read(List)}, but straight to the size of a model's input, so that none is decoded
+   * twice.
+   */
+  public static Dataset readFor(List<Sample> samples, Optional<ImageInput> model) {
+    return read(samples, (rows, content) -> new SampleGroups(rows.length, content), model);
   }
 
   /**
@@ -389,13 +416,16 @@ public final class Images implements Samples {
     }
     if (!wanted.equals(latest.format)) {
       int count = pixels.high.length / format.size();
-      Pixels fitted =
-          pixels(
-              count,
-              wanted,
-              pixels.low.length > 0,
-              i -> decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width));
-      latest = new Images(samples, wanted, fitted, "", this);
+      try (WorkStep step = new WorkStep("resizing images", count)) {
+        IntFunction<Image> images =
+            i -> {
+              step.advance();
+              return decode(i, wanted).fitted(wanted.fit, wanted.height, wanted.width);
+            };
+        latest =
+            new Images(
+                samples, wanted, pixels(count, wanted, pixels.low.length > 0, images), "", this);
+      }
     }
     return latest;
   }

@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Function;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -95,15 +94,18 @@ public final class Partitioners {
 
   /** The groups of each class. A group with several classes counts for the rarest one. */
   static List<List<int[]>> byClass(Dataset data) {
-    Function<Integer, Integer> label =
-        i -> data.target().isPresent() ? 0 : Math.max(0, data.label(i));
+    IntUnaryOperator label = i -> data.target().isPresent() ? 0 : Math.max(0, data.label(i));
     int[] counts = new int[data.classes()];
-    IntStream.range(0, data.size()).forEach(i -> counts[label.apply(i)]++);
+    IntStream.range(0, data.size()).forEach(i -> counts[label.applyAsInt(i)]++);
     List<List<int[]>> classes =
         Stream.<List<int[]>>generate(ArrayList::new).limit(counts.length).toList();
     for (int[] group : data.groups()) {
-      Stream<Integer> found = Arrays.stream(group).boxed().map(label);
-      classes.get(found.min(Comparator.comparing(c -> counts[c])).orElseThrow()).add(group);
+      int rarest = label.applyAsInt(group[0]);
+      for (int sample : group) {
+        rarest =
+            counts[label.applyAsInt(sample)] < counts[rarest] ? label.applyAsInt(sample) : rarest;
+      }
+      classes.get(rarest).add(group);
     }
     return classes;
   }

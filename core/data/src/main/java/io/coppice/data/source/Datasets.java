@@ -9,6 +9,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.Timeline;
 import io.coppice.data.image.ImageFile;
+import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
 import io.coppice.data.partition.HoldOut;
 import io.coppice.data.table.AgreedSchema;
@@ -194,22 +195,25 @@ public final class Datasets {
    *
    * @param window the number of table rows in one model input; 0 if the model takes no table
    * @param trainedOn the path of the training data, whose options apply if the new data have none
+   * @param model how the model takes images, if it does
    * @throws DataFormatException as {@link #open} does
    */
-  public static Dataset openToPredict(Path path, int window, Optional<Path> trainedOn) {
-    return reading(path, () -> toPredict(path, window, trainedOn));
+  public static Dataset openToPredict(
+      Path path, int window, Optional<Path> trainedOn, Optional<ImageInput> model) {
+    return reading(path, () -> toPredict(path, window, trainedOn, model));
   }
 
-  private static Dataset toPredict(Path path, int window, Optional<Path> trainedOn) {
+  private static Dataset toPredict(
+      Path path, int window, Optional<Path> trainedOn, Optional<ImageInput> model) {
     ImageFile image = ImageFile.at(path, String.valueOf(path.getFileName()));
     if (Files.isRegularFile(path) && !Formats.isTable(path) && image.isImage()) {
-      return Images.read(List.of(new Images.Sample(image, "", "", 0)));
+      return Images.readFor(List.of(new Images.Sample(image, "", "", 0)), model);
     }
     Optional<Dataset> images =
         window == 0 && Files.isDirectory(path)
             ? Optional.of(new ImageFolders(path))
                 .filter(folders -> BoxFolders.in(path, folders).isEmpty())
-                .flatMap(ImageFolders::toPredict)
+                .flatMap(folders -> folders.toPredict(model))
             : Optional.empty();
     if (images.isPresent()) {
       return images.get();

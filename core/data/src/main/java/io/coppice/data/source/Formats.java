@@ -99,10 +99,8 @@ final class Formats {
     Function<List<Path>, Dataset> tables =
         files -> {
           Table table = TableReader.read(files, options, images.haveImages());
-          if (images.haveImages()) {
-            ImageTable.find(table, images.byName(table.file()));
-          }
-          return TableReader.samples(table);
+          return TableReader.samples(
+              images.haveImages() ? ImageTable.find(table, images.byName(table.file())) : table);
         };
     List<Path> children = DataFiles.children(directory);
     List<Path> archives = ending(children, "npz");

@@ -10,6 +10,7 @@ import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.image.ImageFile;
+import io.coppice.data.image.ImageInput;
 import io.coppice.data.image.Images;
 import io.coppice.data.table.NamedPeople;
 import io.coppice.data.table.Table;
@@ -251,7 +252,7 @@ final class ImageFolders {
    * Reads all images at any depth for prediction, with their top folder as their class. Empty if
    * there are none, or they are split into training and test folders.
    */
-  Optional<Dataset> toPredict() {
+  Optional<Dataset> toPredict(Optional<ImageInput> model) {
     if (!haveImages() || inmost.folders.stream().anyMatch(Folder::isPart)) {
       return Optional.empty();
     }
@@ -261,7 +262,7 @@ final class ImageFolders {
         folder -> folder.allImages().forEach(path -> all.add(sample(path, folder.name(), 0))));
     Notes notes = new Notes();
     leftOut("non-image-files", "non-image file%s", root.all(Folder::others).toList(), notes);
-    return Optional.of(Images.read(all).noting(notes.list()));
+    return Optional.of(Images.readFor(all, model).noting(notes.list()));
   }
 
   /** Reads splits that have a folder for each class. */

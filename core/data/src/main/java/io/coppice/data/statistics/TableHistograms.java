@@ -9,6 +9,7 @@ import io.coppice.data.Feature;
 import io.coppice.data.Moments;
 import io.coppice.data.Notes;
 import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Target;
@@ -175,8 +176,8 @@ public final class TableHistograms {
    * can make this fail. Otherwise it fails, as training would, if the schema lacks a frequent
    * class.
    *
-   * @throws DataFormatException as {@link Dataset#preprocessByRecord}, or for windows before a
-   *     training with differential privacy
+   * @throws DataFormatException as {@link Preprocessing#byRecord}, or for windows before a training
+   *     with differential privacy
    */
   public Dataset preprocess(Dataset table) {
     if (trainsWithNoise && table.width() > 1) {
@@ -185,9 +186,9 @@ public final class TableHistograms {
     Shape input = new Shape(raw.inputs(), 1, 1);
     Dataset rows = trainsWithNoise ? table : TableSamples.withoutWindows(table);
     if (!trainsWithNoise) {
-      rows.preprocessPrivately(raw, input); // fail before wrong counts are published
+      new Preprocessing(raw).privately(rows, input); // fail before wrong counts are published
     }
-    return rows.preprocessByRecord(raw, input).noting(SchemaSkew.ofTarget(table, asked));
+    return new Preprocessing(raw).byRecord(rows, input).noting(SchemaSkew.ofTarget(table, asked));
   }
 
   /**
@@ -196,8 +197,8 @@ public final class TableHistograms {
    * @throws DataFormatException if a column is missing
    */
   public Dataset preprocessOpenly(Dataset table) {
-    return TableSamples.withoutWindows(table)
-        .preprocessToPredict(raw, new Shape(raw.inputs(), 1, 1));
+    return new Preprocessing(raw)
+        .toPredict(TableSamples.withoutWindows(table), new Shape(raw.inputs(), 1, 1));
   }
 
   /** What the {@linkplain #preprocess preprocessed} rows of one person add to the sum. */

@@ -1,8 +1,8 @@
 package io.coppice.data.table;
 
+import io.coppice.data.CellText;
 import io.coppice.data.Notation;
-import java.util.EnumMap;
-import java.util.Map;
+import java.util.Arrays;
 import java.util.Optional;
 
 /**
@@ -18,7 +18,7 @@ public final class CellMarks {
   public record Doubt(String text, long line) {}
 
   private final long[] proofs = new long[Notation.values().length];
-  private final Map<Notation, Long> decimalOrThousands = new EnumMap<>(Notation.class);
+  private final long[] decimalOrThousands = new long[proofs.length];
   private long cells;
   private long whole;
   private long percents;
@@ -36,34 +36,42 @@ public final class CellMarks {
    *
    * @param text the cell's text, which must not be empty
    */
-  public void add(String text, long line) {
+  public void add(CellText text, long line) {
     cells++;
     int start = text.charAt(0) == '-' ? 1 : 0;
-    int mark = -1;
-    for (int i = start; i < text.length(); i++) {
-      char c = text.charAt(i);
-      if ((c == '.' || c == ',') && mark < 0) {
-        mark = i;
-      } else if (c < '0' || c > '9') {
-        compare(text, line);
-        return;
-      }
-    }
-    if (mark < 0) {
+    int mark = text.afterDigits(start);
+    if (mark == text.length()) {
       whole++;
       hasHundreds |= text.length() - start == 3;
       hasThousands |= text.length() - start > 3;
-    } else if (text.length() - mark == 4) {
+    } else if ((text.charAt(mark) != '.' && text.charAt(mark) != ',')
+        || text.afterDigits(mark + 1) < text.length()) {
       compare(text, line);
     } else {
-      proofs[(text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA).ordinal()]++;
+      Notation own = text.charAt(mark) == '.' ? Notation.POINT : Notation.COMMA;
+      if (text.length() - mark == 4
+          && mark > start
+          && mark - start <= 3
+          && text.charAt(start) != '0') {
+        addDoubt(text, line, own);
+      } else {
+        proofs[own.ordinal()]++;
+      }
     }
   }
 
-  private void compare(String text, long line) {
-    percents += text.endsWith("%") ? 1 : 0;
+  /**
+   * @param decimal the notation in which the cell's mark is the decimal one
+   */
+  private void addDoubt(CellText text, long line, Notation decimal) {
+    first = first == null ? new Doubt(text.toString(), line) : first;
+    decimalOrThousands[decimal.ordinal()]++;
+  }
+
+  private void compare(CellText text, long line) {
+    percents += text.charAt(text.length() - 1) == '%' ? 1 : 0;
     float point = Notation.POINT.number(text);
-    float comma = Notation.COMMA.number(text);
+    float comma = hasMark(text) ? Notation.COMMA.number(text) : point;
     if (Float.isNaN(point) && Float.isNaN(comma)) {
       addMeasure(text, line);
       return;
@@ -73,41 +81,42 @@ public final class CellMarks {
     } else if (Float.isNaN(point) || Float.isNaN(comma)) {
       proofs[(Float.isNaN(point) ? Notation.COMMA : Notation.POINT).ordinal()]++;
     } else {
-      first = first == null ? new Doubt(text, line) : first;
-      boolean isPointDecimal = Math.abs(point) < Math.abs(comma);
-      decimalOrThousands.merge(isPointDecimal ? Notation.POINT : Notation.COMMA, 1L, Long::sum);
+      addDoubt(text, line, Math.abs(point) < Math.abs(comma) ? Notation.POINT : Notation.COMMA);
     }
   }
 
-  private void addMeasure(String text, long line) {
+  private static boolean hasMark(CellText text) {
+    boolean found = false;
+    for (int i = 0; i < text.length(); i++) {
+      found |= text.charAt(i) == '.' || text.charAt(i) == ',';
+    }
+    return found;
+  }
+
+  private void addMeasure(CellText text, long line) {
     String own = unit(text);
     if (measured == null && !own.isEmpty()) {
       unit = own;
       measured = new CellMarks();
     }
     if (!own.isEmpty() && own.equals(unit)) {
-      measured.add(withoutUnit(text, unit), line);
+      measured.add(text.without(unit), line);
     }
   }
 
   /** The words after the last digit of a cell that starts like a number. */
-  private static String unit(String text) {
+  private static String unit(CellText text) {
     char start = text.charAt(0);
+    if (!Character.isDigit(start) && start != '-' && !Notation.isLimit(text)) {
+      return "";
+    }
     int end = text.length();
     while (end > 0 && !Character.isDigit(text.charAt(end - 1))) {
       end--;
     }
-    boolean isMeasure =
-        end > 0
-            && end < text.length()
-            && (Character.isDigit(start) || start == '-' || Notation.isLimit(text));
-    return isMeasure ? text.substring(end).strip() : "";
-  }
-
-  public static String withoutUnit(String text, String unit) {
-    return !unit.isEmpty() && text.endsWith(unit)
-        ? text.substring(0, text.length() - unit.length()).strip()
-        : text;
+    return end > 0 && end < text.length()
+        ? text.subSequence(end, text.length()).toString().strip()
+        : "";
   }
 
   /** The unit that follows the numbers of this column; empty if they have none in common. */
@@ -122,7 +131,7 @@ public final class CellMarks {
 
   /** Whether most cells are numbers in this notation. */
   public boolean isNumber(Notation notation) {
-    long doubtful = decimalOrThousands.values().stream().mapToLong(Long::longValue).sum();
+    long doubtful = Arrays.stream(decimalOrThousands).sum();
     return cells > 0 && whole + doubtful + proofs[notation.ordinal()] >= NUMBERS * cells;
   }
 
@@ -145,7 +154,7 @@ public final class CellMarks {
       return 0;
     }
     Notation other = notation == Notation.POINT ? Notation.COMMA : Notation.POINT;
-    return decimalOrThousands.getOrDefault(hasThousands ? notation : other, 0L);
+    return decimalOrThousands[(hasThousands ? notation : other).ordinal()];
   }
 
   /** The first ambiguous cell. */

@@ -9,7 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Recognises change data capture (CDC): one record for each insert, update and delete. */
 /*
@@ -118,14 +120,17 @@ public final class ChangeLog {
   }
 
   private static boolean holdsBase64(Column column) {
-    return column.dictionary().stream().skip(1).allMatch(BASE64)
+    Supplier<Stream<String>> words = () -> column.dictionary().stream().skip(1);
+    // The first test is the quickest for most columns, and the second for identifiers.
+    return words.get().limit(1).allMatch(BASE64)
         && column.count(
                 word ->
                     word.endsWith("=")
                         || (word.contains("+")
                             && !column.isNumber()
                             && column.different() >= ColumnRole.MANY))
-            > 0;
+            > 0
+        && words.get().allMatch(BASE64);
   }
 
   /** Whether a column with this title marks rows as deleted. */

@@ -2,16 +2,17 @@ package io.coppice.data.table;
 
 import io.coppice.common.Numbers;
 import io.coppice.common.random.SplitMix64;
+import io.coppice.data.CellText;
 import io.coppice.data.Labels;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Notation;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Vocabulary;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.DoubleSummaryStatistics;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,6 @@ import java.util.function.DoublePredicate;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
@@ -45,12 +45,11 @@ public final class Column {
   private static final int FAR = 3;
 
   /** Common missing-value codes: nines and integer limits. They need not be as {@link #FAR} off. */
-  private static final Set<Long> USUAL_CODES =
-      Set.of(99L, 999L, 9_999L, 99_999L, 999_999L, 9_999_999L, 32_767L, 32_768L, 65_535L, 1L << 31);
+  private static final long[] USUAL_CODES = {
+    99, 999, 9_999, 32_767, 32_768, 65_535, 99_999, 999_999, 9_999_999, 1L << 31
+  };
 
   private static final String FURTHER_NUMBERS = "(a number)";
-
-  private static final Pattern WHOLE = Pattern.compile("-?[0-9]+[.,]0+");
 
   private static final int MIN_CODES = 3;
   private static final int MIN_DIFFERENT = 10;
@@ -62,11 +61,19 @@ public final class Column {
   private Column original = this;
 
   private boolean keepsWords;
-  private float[] numbers = new float[16];
-  private int[] words = new int[16];
+  private int capacity = 16;
 
-  private final List<String> dictionary = new ArrayList<>(List.of(""));
-  private Map<String, Integer> ids = new HashMap<>(Map.of("", EMPTY));
+  /** Empty until a cell has a number. */
+  private float[] numbers = {};
+
+  private int[] words = new int[capacity];
+
+  /** Empty if the text is not kept. */
+  private Words dictionary = new Words();
+
+  /** The word that all numbers past {@link #MAX_NUMBERS} share; {@link #EMPTY} if there is none. */
+  private int further = EMPTY;
+
   private int size;
   private int missing;
   private int limits;
@@ -95,6 +102,8 @@ public final class Column {
   /** Caches {@link #missingValueCodes}; null before the first call. */
   private Set<Float> codes;
 
+  private volatile long[] wordHashes;
+
   /**
    * Creates an empty column.
    *
@@ -105,6 +114,7 @@ public final class Column {
     this.title = name;
     this.name = name;
     this.keepsWords = keepsWords;
+    dictionary.intern(CellText.EMPTY);
   }
 
   /**
@@ -182,10 +192,12 @@ public final class Column {
       if (!schema.values().isEmpty() && word(row) != EMPTY && !listed.contains(text(row))) {
         keepOriginal();
         words[row] = EMPTY;
-        numbers[row] = Float.NaN;
+        if (row < numbers.length) {
+          numbers[row] = Float.NaN;
+        }
         missing++;
         changed++;
-      } else if (Math.abs(schema.clip(numbers[row]) - numbers[row]) > 0) {
+      } else if (Math.abs(schema.clip(number(row)) - number(row)) > 0) {
         keepOriginal();
         numbers[row] = schema.clip(numbers[row]);
         changed++;
@@ -254,7 +266,7 @@ public final class Column {
     Column copy = new Column(title, true);
     for (int row = 0; row < size; row++) {
       String word = wordOfRow.apply(row);
-      copy.add(word, word.equals(text(row)) ? numbers[row] : Notation.POINT.number(word));
+      copy.add(word, word.equals(text(row)) ? number(row) : Notation.POINT.number(word));
     }
     copy.guessedMissing.putAll(guessedMissing);
     copy.name = name;
@@ -276,19 +288,20 @@ public final class Column {
    * @param text the cell's trimmed text; empty for a missing value
    * @param number the cell's numeric value; NaN if the text is not a number
    */
-  void add(String text, float number) {
-    if (size == numbers.length) {
-      reserve(2 * size);
+  void add(CellText text, float number) {
+    if (size == capacity) {
+      reserve(size + size / 2);
     }
-    numbers[size] = number;
+    if (numbers.length == 0 && !Float.isNaN(number)) {
+      numbers = new float[capacity];
+      Arrays.fill(numbers, 0, size, Float.NaN);
+    }
+    if (numbers.length > 0) {
+      numbers[size] = number;
+    }
+    int word = hasWords() ? wordFor(plain(text, number), number) : EMPTY;
     if (hasWords()) {
-      Integer id = ids.get(text);
-      if (id == null) {
-        id = newWord(text, number);
-      }
-      if (hasWords()) {
-        words[size] = id;
-      }
+      words[size] = word;
     }
     if (!Float.isNaN(number)) {
       ascends &= number > range.getMax();
@@ -301,35 +314,37 @@ public final class Column {
     size++;
   }
 
-  /** Adds a cell whose text means a missing value. */
-  void addMissing(String text, float number) {
-    if (!text.isEmpty() && Float.isNaN(number) && !missingValues.isStated(text)) {
-      guessedMissing.computeIfAbsent(text, _ -> new BitSet()).set(size);
-    }
-    add("", Float.NaN);
+  /** As {@link #add(CellText, float)}. */
+  void add(String text, float number) {
+    add(CellText.of(text), number);
   }
 
-  private int newWord(String text, float number) {
-    String word = plain(text, number);
-    int id = ids.getOrDefault(word, dictionary.size());
-    if (id == dictionary.size() && id >= MAX_NUMBERS && !Float.isNaN(number) && !keepsWords) {
-      if (!isMeasurement()) {
-        keepsWords = true;
-      } else if (agreed.isPresent()) {
-        // Further numbers share one dictionary entry. Dropping the dictionary instead would let one
-        // new row change how all others are read.
-        return newWord(FURTHER_NUMBERS, Float.NaN);
-      } else {
-        forgetWords();
-        return EMPTY;
-      }
+  /** Adds a cell whose text means a missing value. */
+  void addMissing(CellText text, float number) {
+    if (!text.isEmpty() && Float.isNaN(number) && !missingValues.isStated(text)) {
+      guessedMissing.computeIfAbsent(text.toString(), _ -> new BitSet()).set(size);
     }
-    if (id == dictionary.size()) {
-      dictionary.add(word);
-      ids.put(word, id);
+    add(CellText.EMPTY, Float.NaN);
+  }
+
+  private int wordFor(CellText word, float number) {
+    if (dictionary.size() < MAX_NUMBERS
+        || Float.isNaN(number)
+        || keepsWords
+        || dictionary.find(word) >= 0) {
+      return dictionary.intern(word);
     }
-    ids.put(text, id);
-    return id;
+    if (further == EMPTY && !isMeasurement()) {
+      keepsWords = true;
+      return dictionary.intern(word);
+    }
+    if (agreed.isEmpty()) {
+      forgetWords();
+    } else if (further == EMPTY) {
+      // Dropping the dictionary instead would let one new row change how all others are read.
+      further = dictionary.intern(CellText.of(FURTHER_NUMBERS));
+    }
+    return further;
   }
 
   /** Whether the cells so far are numbers, but neither identifiers nor timestamps. */
@@ -341,15 +356,20 @@ public final class Column {
 
   /** Reserves capacity for this total number of cells. */
   void reserve(int cells) {
-    if (cells > numbers.length) {
-      numbers = Arrays.copyOf(numbers, cells);
+    if (cells > capacity) {
+      capacity = cells;
+      numbers = numbers.length > 0 ? Arrays.copyOf(numbers, cells) : numbers;
       words = hasWords() ? Arrays.copyOf(words, cells) : words;
     }
   }
 
+  long bytesToGrow() {
+    return dictionary.bytesToGrow();
+  }
+
   /** Frees the memory that is needed only while cells are added. */
   void finish() {
-    ids = Map.of();
+    dictionary.finish();
   }
 
   /**
@@ -364,8 +384,7 @@ public final class Column {
       }
       for (int row = 0; row < size; row++) {
         original.add(
-            hasWords() ? text(row) : Float.isNaN(numbers[row]) ? "" : FURTHER_NUMBERS,
-            numbers[row]);
+            hasWords() ? text(row) : Float.isNaN(number(row)) ? "" : FURTHER_NUMBERS, number(row));
       }
       original.declared = declared;
       original.agreed = agreed;
@@ -374,26 +393,36 @@ public final class Column {
   }
 
   private void forgetWords() {
-    ids = Map.of();
     words = new int[0];
-    dictionary.clear();
+    dictionary = new Words();
   }
 
   /** Turns 3.0 into 3, because some tools write whole numbers with decimals. */
   public static String plain(String text, float number) {
-    if (number == Math.rint(number) && text.endsWith("0") && WHOLE.matcher(text).matches()) {
-      String whole = text.replaceFirst("[.,]0+$", "");
-      return Float.parseFloat(whole) == number ? whole : text;
+    return plain(CellText.of(text), number).toString();
+  }
+
+  private static CellText plain(CellText text, float number) {
+    if (number != Math.rint(number) || text.isEmpty() || text.charAt(text.length() - 1) != '0') {
+      return text;
     }
-    return text;
+    int start = text.charAt(0) == '-' ? 1 : 0;
+    int mark = text.afterDigits(start);
+    int end = mark + 1;
+    while (text.charOrZero(end) == '0') {
+      end++;
+    }
+    CellText whole = text.subSequence(0, mark);
+    return end == text.length()
+            && (text.charAt(mark) == '.' || text.charAt(mark) == ',')
+            && Notation.POINT.number(whole) == number
+        ? whole
+        : text;
   }
 
   /** Whether a cell is digits with a leading zero, like a postal code, and so not a quantity. */
-  private static boolean isCode(String text) {
-    return text.length() > 1
-        && text.charAt(0) == '0'
-        && text.charAt(1) != '.' // a fast exit for decimals such as 0.5
-        && text.chars().allMatch(c -> c >= '0' && c <= '9');
+  private static boolean isCode(CellText text) {
+    return text.length() > 1 && text.charAt(0) == '0' && text.afterDigits(0) == text.length();
   }
 
   /** Takes the cells of these rows, in this order. Each row must occur once. */
@@ -412,7 +441,7 @@ public final class Column {
 
   /** The number in a cell; NaN if there is none. */
   public float number(int row) {
-    return numbers[row];
+    return numbers.length == 0 ? Float.NaN : numbers[row];
   }
 
   /** The numbers in some rows, without missing values. */
@@ -420,19 +449,35 @@ public final class Column {
     double[] found = new double[rows.length];
     int count = 0;
     for (int row : rows) {
-      found[count] = numbers[row];
-      count += Float.isNaN(numbers[row]) ? 0 : 1;
+      found[count] = number(row);
+      count += Float.isNaN(number(row)) ? 0 : 1;
     }
     return count == found.length ? found : Arrays.copyOf(found, count);
   }
 
+  /** The {@link #number} of each of some rows. */
+  public float[] cells(int[] rows) {
+    float[] cells = new float[rows.length];
+    for (int i = 0; i < rows.length; i++) {
+      cells[i] = number(rows[i]);
+    }
+    return cells;
+  }
+
+  /** The {@link #number} of each row, in a new array. */
+  public float[] cells() {
+    return numbers.length == 0
+        ? Numbers.floats(size, _ -> Float.NaN)
+        : Arrays.copyOf(numbers, size);
+  }
+
   boolean isEmpty(int row) {
-    return hasWords() ? word(row) == EMPTY : Float.isNaN(numbers[row]);
+    return hasWords() ? word(row) == EMPTY : Float.isNaN(number(row));
   }
 
   /** Whether a cell has a word that means neither a number nor a missing value. */
   boolean isText(int row) {
-    return Float.isNaN(numbers[row])
+    return Float.isNaN(number(row))
         && hasWords()
         && word(row) != EMPTY
         && !MissingValues.isNoNumber(text(row));
@@ -477,8 +522,15 @@ public final class Column {
 
   /** Hashes a cell. Equal numbers get the same hash, however the file formats them. */
   public long hash(int row) {
-    boolean isWord = Float.isNaN(numbers[row]) && hasWords();
-    return isWord ? SplitMix64.seed(text(row)) : Float.floatToIntBits(numbers[row] + 0f);
+    boolean isWord = Float.isNaN(number(row)) && hasWords();
+    return isWord ? wordHashes()[word(row)] : Float.floatToIntBits(number(row) + 0f);
+  }
+
+  private long[] wordHashes() {
+    if (wordHashes == null) { // a race is harmless, as both threads get the same result
+      wordHashes = dictionary.stream().mapToLong(SplitMix64::seed).toArray();
+    }
+    return wordHashes;
   }
 
   /** All words; the first is that of empty cells. */
@@ -551,10 +603,11 @@ public final class Column {
   /** Counts the cells whose text passes a test. */
   public int count(Predicate<String> kind) {
     int[] counts = countsByWord();
-    return IntStream.range(1, counts.length)
-        .filter(word -> kind.test(dictionary.get(word)))
-        .map(word -> counts[word])
-        .sum();
+    int sum = 0;
+    for (int word = EMPTY + 1; word < counts.length; word++) {
+      sum += kind.test(dictionary.get(word)) ? counts[word] : 0;
+    }
+    return sum;
   }
 
   private int[] countsByWord() {
@@ -569,9 +622,15 @@ public final class Column {
   public Set<Float> missingValueCodes() {
     if (codes == null) {
       codes = new TreeSet<>();
-      DoubleSummaryStatistics usual = numbersExcept(Column::isUsualCode);
-      DoubleStream nines = numbers().filter(Column::isUsualCode).distinct();
-      nines
+      Set<Double> nines = new HashSet<>();
+      boolean mayHaveNines = range.getMax() >= 99 || range.getMin() <= -99;
+      for (int row = 0; mayHaveNines && row < size; row++) {
+        if (isUsualCode(number(row))) {
+          nines.add((double) number(row));
+        }
+      }
+      DoubleSummaryStatistics usual = nines.isEmpty() ? range : numbersExcept(Column::isUsualCode);
+      nines.stream()
           .filter(code -> usual.getMax() > usual.getMin() && isFar(code, usual, 1))
           .forEach(this::addCode);
       // Other far values are real, such as the 1 of a flag, or the 0 of a machine that is off.
@@ -597,15 +656,16 @@ public final class Column {
   private DoubleSummaryStatistics numbersExcept(DoublePredicate isLeftOut) {
     DoubleSummaryStatistics others = new DoubleSummaryStatistics();
     for (int row = 0; row < size; row++) {
-      if (!Float.isNaN(numbers[row]) && !isLeftOut.test(numbers[row])) {
-        others.accept(numbers[row]);
+      if (!Float.isNaN(number(row)) && !isLeftOut.test(number(row))) {
+        others.accept(number(row));
       }
     }
     return others;
   }
 
   private static boolean isUsualCode(double number) {
-    return Math.abs(number) >= 99 && USUAL_CODES.contains((long) Math.abs(number));
+    double size = Math.abs(number);
+    return size >= 99 && Arrays.binarySearch(USUAL_CODES, (long) size) >= 0;
   }
 
   private static boolean isFar(double value, DoubleSummaryStatistics others, int ranges) {

@@ -287,8 +287,27 @@ public enum ColumnRole {
 
   /** "PatientID" and "patient_id" both become "patient id". */
   static String title(String column) {
-    String words = pattern("(?<=\\p{Ll})(?=\\p{Lu})|[^\\p{L}\\d]+").matcher(column).replaceAll(" ");
-    return words.strip().toLowerCase(Locale.ROOT);
+    StringBuilder words = new StringBuilder();
+    int before = ' ';
+    for (int at = 0; at < column.length(); at += Character.charCount(before)) {
+      int next = column.codePointAt(at);
+      boolean isKept = isInWord(next);
+      if (isKept
+          && (!isInWord(before)
+              || (Character.getType(before) == Character.LOWERCASE_LETTER
+                  && Character.getType(next) == Character.UPPERCASE_LETTER))) {
+        words.append(' ');
+      }
+      if (isKept) {
+        words.appendCodePoint(next);
+      }
+      before = next;
+    }
+    return words.toString().strip().toLowerCase(Locale.ROOT);
+  }
+
+  private static boolean isInWord(int character) {
+    return Character.isLetter(character) || (character >= '0' && character <= '9');
   }
 
   private static boolean matches(String text, String form) {

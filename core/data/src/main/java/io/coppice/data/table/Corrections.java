@@ -48,6 +48,14 @@ public final class Corrections {
     serials.put(date, serial);
   }
 
+  Notes notes() {
+    return notes;
+  }
+
+  boolean hasSerials() {
+    return !serials.isEmpty();
+  }
+
   /** The serial number of a corrected date. Any other text stays as it is. */
   String serial(String text) {
     return serials.getOrDefault(text, text);

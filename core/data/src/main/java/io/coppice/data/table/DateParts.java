@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -28,14 +29,17 @@ public final class DateParts {
    *
    * @param within the unit of the next coarser component, such as years for the month
    */
-  private record Part(String words, int least, int most, TemporalUnit unit, TemporalUnit within) {
+  private record Part(Pattern words, int least, int most, TemporalUnit unit, TemporalUnit within) {
+    Part(String words, int least, int most, TemporalUnit unit, TemporalUnit within) {
+      this(Pattern.compile("\\b(" + words + ")\\b"), least, most, unit, within);
+    }
 
     /**
      * The title without this part's word: "arrival" for "arrival year". Empty if it lacks the word.
      */
     Optional<String> rest(Column column) {
       String title = ColumnRole.title(column.title());
-      String rest = title.replaceFirst("\\b(" + words + ")\\b", "").strip();
+      String rest = words.matcher(title).replaceFirst("").strip();
       return rest.equals(title) ? Optional.empty() : Optional.of(rest);
     }
 

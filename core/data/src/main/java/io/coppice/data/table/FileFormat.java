@@ -43,6 +43,17 @@ public record FileFormat(
       return text;
     }
 
+    /** Whether {@link #of} could find anything in cells with these characters. */
+    public static boolean mayBeIn(char[] text) {
+      for (char next : text) {
+        if ((next < ' ' || next > '~')
+            && (next == '\n' || next == '\r' || next == '\u00c3' || next == '\uFFFD')) {
+          return true;
+        }
+      }
+      return false;
+    }
+
     public static Set<Quirk> of(List<String> cells, int width) {
       Set<Quirk> found = cells.size() < width ? EnumSet.of(SHORT) : EnumSet.noneOf(Quirk.class);
       for (String cell : cells) {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntToLongFunction;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -38,6 +39,8 @@ public final class NamedPeople extends SampleGroups {
   private static final Pattern IN_PATH =
       Pattern.compile(
           "(?i)(?<![a-z0-9])(patient|person|subject|sub|user|case|machine|p)[-_ ]?\\d+");
+
+  private static final long NO_NAME = 0;
 
   private final Optional<Table> table;
   private final int[] rows;
@@ -61,6 +64,9 @@ public final class NamedPeople extends SampleGroups {
 
   @SuppressWarnings("ArrayRecordComponent") // equals and hashCode are never used
   private record Subjects(long[] hashes, BitSet named) {}
+
+  /** The hash of each word of an identifier column, or {@link #NO_NAME}. */
+  private final Map<Column, long[]> hashesByColumn = new ConcurrentHashMap<>();
 
   /** Computed lazily. */
   private volatile Subjects subjects;
@@ -238,28 +244,43 @@ public final class NamedPeople extends SampleGroups {
    * sample's content.
    */
   private long name(Column column, int sample) {
-    String name = column.text(rows[sample]).toLowerCase(Locale.ROOT);
+    long hash = hashesOfWords(column)[column.word(rows[sample])];
+    return hash == NO_NAME ? content(sample) : hash;
+  }
+
+  private long[] hashesOfWords(Column column) {
+    long[] known = hashesByColumn.get(column);
+    return known != null
+        ? known
+        : hashesByColumn.computeIfAbsent(
+            column, _ -> column.dictionary().stream().mapToLong(NamedPeople::hash).toArray());
+  }
+
+  private static long hash(String word) {
+    String name = word.toLowerCase(Locale.ROOT);
     int start = 0;
     while (name.startsWith("0", start)) {
       start++;
     }
-    return isMissing(name) ? content(sample) : SplitMix64.seed(name.substring(start));
-  }
-
-  private static boolean isMissing(String name) {
-    return name.isEmpty() || MissingValues.isNoNumber(name.toLowerCase(Locale.ROOT));
+    return name.isEmpty() || MissingValues.isNoNumber(name)
+        ? NO_NAME
+        : SplitMix64.seed(name.substring(start));
   }
 
   private Optional<Column> namedBy(int sample) {
     int row = rows[sample];
-    Predicate<Column> hasName = column -> !isMissing(column.text(row));
+    Predicate<Column> hasName = column -> hashesOfWords(column)[column.word(row)] != NO_NAME;
+    Optional<Column> own = person.filter(hasName);
+    if (own.isPresent() || (lateNames.isEmpty() && laterRepeats.isEmpty())) {
+      return own;
+    }
     Stream<Column> late =
         lateNames.stream().filter(hasName).filter(column -> !ColumnRole.isAnswer(column.text(row)));
     Stream<Column> repeated =
         laterRepeats.keySet().stream()
             .filter(hasName)
             .filter(column -> laterRepeats.get(column).get(column.text(row)) > 1);
-    return person.filter(hasName).or(late::findFirst).or(repeated::findFirst);
+    return late.findFirst().or(repeated::findFirst);
   }
 
   @Override
@@ -368,11 +389,10 @@ public final class NamedPeople extends SampleGroups {
    * Tests for autocorrelation, by von Neumann's ratio of successive differences to the variance.
    */
   static boolean isCorrelated(double[] numbers, double least) {
-    double steps =
-        IntStream.range(1, numbers.length)
-            .mapToDouble(i -> Math.pow(numbers[i] - numbers[i - 1], 2))
-            .average()
-            .orElse(0);
+    double steps = 0;
+    for (int i = 1; i < numbers.length; i++) {
+      steps += Math.pow(numbers[i] - numbers[i - 1], 2) / (numbers.length - 1);
+    }
     return steps < 2 * (1 - least) * Math.pow(Moments.of(numbers).deviation(), 2);
   }
 }

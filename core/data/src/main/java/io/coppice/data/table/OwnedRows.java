@@ -22,7 +22,12 @@ public record OwnedRows(int[] rows, long[] persons) {
       covered.set(start, start + length);
       Arrays.fill(byRow, start, start + length, persons[i]);
     }
-    return new OwnedRows(
-        covered.stream().toArray(), covered.stream().mapToLong(row -> byRow[row]).toArray());
+    int[] rows = new int[covered.cardinality()];
+    long[] owners = new long[rows.length];
+    for (int i = 0, row = -1; i < rows.length; i++) {
+      rows[i] = row = covered.nextSetBit(row + 1);
+      owners[i] = byRow[row];
+    }
+    return new OwnedRows(rows, owners);
   }
 }

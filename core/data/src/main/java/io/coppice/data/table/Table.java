@@ -1,32 +1,24 @@
 package io.coppice.data.table;
 
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
-import io.coppice.common.NearMiss;
 import io.coppice.common.user.DataFormatException;
-import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
-import io.coppice.data.Vocabulary;
 import io.coppice.data.image.ImageFile;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.IntFunction;
-import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -36,8 +28,9 @@ import java.util.stream.Stream;
  * may have an image.
  */
 /*
- *  How a table becomes network inputs: Datasets finds the files, TableReader fills a Table, and
- *  TableSamples adds the labels. Dataset.preprocess then encodes the rows with TableInputs.
+ *  How a table becomes network inputs: Datasets finds the files, TableReader fills a TableBuilder,
+ *  TablePreparation applies the owner's options, and TableSamples adds the labels. Preprocessing
+ *  then encodes the rows with TableInputs.
  *
  *  TableReview suggests the preprocessing of each column. ColumnRole tells identifiers from
  *  features, and NamedPeople keeps the rows of one person together.
@@ -50,85 +43,112 @@ public final class Table {
    * @param place the prefix of a row's number in messages
    * @param start its first row in the table
    */
-  private record Part(Path file, String place, int start) {}
+  record Part(Path file, String place, int start) {}
 
-  /** If a larger share of a column is outside its schema, the schema is probably wrong. */
-  private static final double MANY_OUTSIDE = 0.1;
-
-  /** The memory that checks and training need for each row, besides its cells. */
-  private static final int BYTES_PER_ROW = 150;
-
-  private static final int BYTES_PER_CELL = Float.BYTES + Integer.BYTES;
-  private static final int CHECKED_ROWS = 256;
-  private static final int MIN_CHECKED_CELLS = 100_000;
+  /**
+   * What the readers have found besides the cells.
+   *
+   * @param leftOut the skipped rows of the files, by position from 0
+   * @param deleted how many rows each column has marked as deleted, by its title
+   * @param marked the columns that the files' metadata declare to be class labels
+   */
+  record Origin(
+      List<Part> parts,
+      Map<String, FileFormat> formats,
+      BitSet leftOut,
+      Map<String, Integer> deleted,
+      Set<String> marked,
+      List<String> classLines,
+      Set<String> shortLines,
+      List<String> brokenRows,
+      Corrections corrections) {}
 
   private final TableOptions options;
-
-  private final boolean mayNameImages;
-  private final Map<String, Column> columns = new LinkedHashMap<>();
-  private final List<Part> parts = new ArrayList<>();
-  private final Notes notes = new Notes();
+  private final Origin origin;
+  private final List<Part> parts;
+  private final Notes notes;
+  private final Map<String, Column> columns;
 
   /**
    * All columns by their title in the file, even ignored or untitled ones, which may identify
    * people.
    */
-  private final Map<String, Column> all = new LinkedHashMap<>();
+  private final Map<String, Column> all;
+
+  private final int rows;
 
   /** The number of each row in its file. */
-  private long[] lines = new long[16];
-
-  private int rows;
-
-  /** The columns of the current file, by position. */
-  private final List<Column> targets = new ArrayList<>();
-
-  /** The skipped rows of the files, by position from 0. */
-  private final BitSet leftOut = new BitSet();
-
-  /** The positions of the current file's columns that can mark a row as deleted. */
-  private int[] markers = {};
-
-  /** How many rows each such column has marked, by its title. */
-  private final Map<String, Integer> deleted = new LinkedHashMap<>();
-
-  /** The number of rows read so far, including skipped ones. */
-  private int position;
+  private long[] lines;
 
   /** Each row's image; null for one that was not found. Empty for a table without images. */
-  private final List<ImageFile> images = new ArrayList<>();
+  private final List<ImageFile> images;
 
-  /** The columns that the files' metadata declare to be class labels. */
-  private final Set<String> marked = new HashSet<>();
+  /** The title of the column that named the images. */
+  private Optional<String> imageTitle = Optional.empty();
 
-  /** The titles of the columns that name images. */
-  private final Set<String> removed = new HashSet<>();
-
-  private final List<String> classLines = new ArrayList<>();
-  private final Set<String> shortLines = new HashSet<>();
   private Optional<TimeColumn> time = Optional.empty();
   private List<TimeColumn> unorderedTimes = List.of();
   private double[] coarseIntervals = {};
-  private final Corrections corrections;
   private final List<Column> seriesColumns = new ArrayList<>();
   private boolean isReordered;
-  private final Map<String, FileFormat> formats = new LinkedHashMap<>();
-  private final List<String> brokenRows = new ArrayList<>();
 
-  public Table(TableOptions options, boolean mayNameImages) {
-    this.mayNameImages = mayNameImages;
-
+  /**
+   * @param named the titles of the {@link #columns}
+   * @param lines may be longer than there are rows
+   */
+  Table(
+      TableOptions options,
+      Origin origin,
+      Map<String, Column> all,
+      Collection<String> named,
+      long[] lines,
+      int rows,
+      List<ImageFile> images) {
     this.options = options;
-    this.corrections = new Corrections(options.reading(), notes);
+    this.origin = origin;
+    this.parts = origin.parts;
+    this.notes = origin.corrections.notes();
+    this.all = new LinkedHashMap<>(all);
+    this.columns = new LinkedHashMap<>();
+    named.forEach(title -> columns.put(title, all.get(title)));
+    this.lines = lines;
+    this.rows = rows;
+    this.images = Collections.unmodifiableList(images);
+  }
+
+  /**
+   * Returns this table without the column that names image files. It must not be prepared yet.
+   *
+   * @param files the image of each row, or none if the table only describes them
+   */
+  public Table withImages(Column names, List<ImageFile> files) {
+    Table table = new Table(options, origin, all, columns.keySet(), lines, rows, files);
+    table.imageTitle = Optional.of(names.title());
+    table.columns.remove(names.name());
+    table.all.remove(names.name());
+    return table;
+  }
+
+  Origin origin() {
+    return origin;
+  }
+
+  Optional<String> imageTitle() {
+    return imageTitle;
+  }
+
+  /** The titles of the columns that any file has, including ignored and nameless ones. */
+  Set<String> titles() {
+    return all.keySet();
   }
 
   public Corrections corrections() {
-    return corrections;
+    return origin.corrections;
   }
 
   /** A column as a run with this feature reads it. */
   public Column readAs(Column column, Feature feature) {
-    Column cells = corrections.undoFor(feature, column);
+    Column cells = corrections().undoFor(feature, column);
     return feature instanceof Feature.Category category ? cells.listing(category.values()) : cells;
   }
 
@@ -152,22 +172,22 @@ public final class Table {
 
   /** Locations of lines that look like the labels of a transposed table. */
   public List<String> classLines() {
-    return classLines;
+    return origin.classLines;
   }
 
   /** The {@linkplain #line lines} of rows to predict with fewer cells than the header. */
   public Set<String> shortLines() {
-    return shortLines;
+    return origin.shortLines;
   }
 
   /** The detected formats, by file name. Parquet and Avro need none. */
   public Map<String, FileFormat> formats() {
-    return formats;
+    return origin.formats;
   }
 
   /** The location and fault of each row that does not fit the {@link AgreedSchema}. */
   public List<String> brokenRows() {
-    return brokenRows;
+    return origin.brokenRows;
   }
 
   public List<ImageFile> images() {
@@ -179,11 +199,7 @@ public final class Table {
    * exactly one.
    */
   Optional<String> marked() {
-    return marked.size() == 1 ? marked.stream().findFirst() : Optional.empty();
-  }
-
-  public void mark(String column) {
-    marked.add(column);
+    return origin.marked.size() == 1 ? origin.marked.stream().findFirst() : Optional.empty();
   }
 
   /** The first file, for messages. */
@@ -260,7 +276,7 @@ public final class Table {
 
   /** The skipped rows of the files, by position from 0. */
   BitSet leftOut() {
-    return leftOut;
+    return origin.leftOut;
   }
 
   /** Where a row comes from, as the start of a message. */
@@ -292,6 +308,11 @@ public final class Table {
     return unorderedTimes;
   }
 
+  void setTimes(Optional<TimeColumn> ordering, List<TimeColumn> unordered) {
+    time = ordering;
+    unorderedTimes = unordered;
+  }
+
   /** Takes one of the {@link #unorderedTimes} for a clock. */
   void addClock(TimeColumn clock) {
     time = time.or(() -> Optional.of(clock));
@@ -306,64 +327,10 @@ public final class Table {
   }
 
   /**
-   * Finds the time column. Ignored columns count, because users often exclude times as features.
-   */
-  private void findTime() {
-    List<Column> others = columns();
-    Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
-    allColumns().stream().filter(column -> column != label.orElse(null)).forEach(this::findSerial);
-    Optional<Column> machine =
-        options.together().filter(_ -> options.window() > 1).flatMap(this::any);
-    IntUnaryOperator machines = row -> machine.isPresent() ? machine.get().word(row) : 0;
-    List<TimeColumn> times =
-        TimeColumn.among(
-            allColumns().stream()
-                .filter(column -> column != label.orElse(null))
-                .filter(column -> !column.isNumber() || !options.keep().contains(column.title()))
-                .filter(
-                    column ->
-                        options.window() > 1
-                            || DateParts.isOne(column)
-                            || !ColumnRole.isSurvivalTime(column, others))
-                .toList(),
-            machines,
-            notes);
-    List<TimeColumn> found = times.stream().filter(clock -> clock.canOrder(machines)).toList();
-    unorderedTimes = times.stream().filter(clock -> !clock.canOrder(machines)).toList();
-    time = found.stream().findFirst();
-    if (options.window() > 1 && !mapping().isForNewRows()) {
-      found.forEach(clock -> keepFromInputs(clock.column()));
-    }
-    time.ifPresent(
-        column ->
-            notes.warnIf(
-                column.missing() > 0,
-                "missing-times",
-                "%,d of %,d rows have no readable %s, so they get the time of the row above.",
-                column.missing(),
-                rows,
-                column.column().name()));
-  }
-
-  /** Treats a spreadsheet's serial dates like other dates, unless a schema says otherwise. */
-  private void findSerial(Column column) {
-    boolean isOpen =
-        column.declared().isEmpty()
-            && !column.wantsNumbers()
-            && (column.role() == ColumnRole.VALUES || column.role() == ColumnRole.ROWS);
-    if ((isOpen || column.role() == ColumnRole.DATES)
-        && SerialDates.areIn(column)
-        && corrections.allow("the serial dates in " + column.title())
-        && (column.agreed().isEmpty() || column.role() == ColumnRole.DATES)) {
-      column.readAsSerialDates();
-    }
-  }
-
-  /**
    * Treats a numeric clock like dates. Recordings often follow one script, so a model would learn
    * the label from the clock, and fail on a device that has run for longer.
    */
-  private void keepFromInputs(Column clock) {
+  void keepFromInputs(Column clock) {
     if (!clock.isNumber() || ColumnRole.isCounter(clock.title()) || isHidden(clock.title())) {
       return;
     }
@@ -390,91 +357,6 @@ public final class Table {
 
   private int end(int part) {
     return part + 1 < parts.size() ? parts.get(part + 1).start() : rows;
-  }
-
-  /**
-   * Begins a file.
-   *
-   * @param place the prefix of a row's number in messages
-   * @param header names of all columns, in the order of the cells; empty for those without a name
-   * @throws DataFormatException if there are other columns than in the first file
-   */
-  public void begin(Path file, String place, List<String> header) {
-    List<String> names = new ArrayList<>();
-    Set<String> titles = new HashSet<>(header);
-    targets.clear();
-    for (String title : header) {
-      String name =
-          find(title)
-              .map(Column::name)
-              .filter(found -> !titles.contains(found))
-              .orElse(Notation.composed(title));
-      // Pandas writes the index of its rows as a first column without a name.
-      String key = name.isEmpty() ? "nameless column " + (targets.size() + 1) : name;
-      targets.add(all.computeIfAbsent(key, this::newColumn));
-      if (!name.isEmpty() && !options.ignore().contains(name)) {
-        names.add(name);
-      }
-    }
-    if (parts.isEmpty()) {
-      names.forEach(name -> columns.put(name, all.get(name)));
-    }
-    Path first = parts.isEmpty() ? file : file();
-    Set<String> found = new HashSet<>(names);
-    if (!parts.isEmpty() && columns.keySet().stream().noneMatch(found::contains)) {
-      throw new DataFormatException(
-          "%s and %s have no column in common; put all columns into one file.", file, first);
-    }
-    columns.keySet().forEach(name -> checkHas(file, found, name, first));
-    names.forEach(name -> checkHas(first, columns.keySet(), name, file));
-    long nameless = header.stream().filter(String::isEmpty).count();
-    if (nameless > 0) {
-      notes.warnItem(
-          "unnamed-columns", "Skipped columns without a name: %s.", nameless + " in " + file);
-    }
-    parts.add(new Part(file, place, rows));
-    markers =
-        IntStream.range(0, header.size())
-            .filter(c -> !mapping().isForNewRows() && ChangeLog.isDeletionMarker(header.get(c)))
-            .filter(c -> !options.isChosen(header.get(c)))
-            .toArray();
-  }
-
-  /**
-   * Leaves out the next row if a column marks it as deleted. The caller then adds none of its
-   * cells.
-   *
-   * @param cells gives the row's cell at each column position
-   */
-  public boolean skipsDeleted(IntFunction<?> cells) {
-    for (int marker : markers) {
-      if (ChangeLog.meansDeleted(cells.apply(marker))) {
-        deleted.merge(targets.get(marker).title(), 1, Integer::sum);
-        leaveOut();
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private void noteDeleted() {
-    if (rows == 0 && !deleted.isEmpty()) {
-      throw new AllRowsErasedException(file());
-    }
-    deleted.forEach(
-        (title, count) ->
-            notes.warn(
-                "deleted-rows",
-                "Left out %s that %s marks as deleted. The file must not hold their earlier versions. If they are not erased, add 'keep: [%2$s]' to data.yaml.",
-                Figures.count(count, "row"),
-                title));
-  }
-
-  private Column newColumn(String name) {
-    boolean isChosen = options.groupsBy(name);
-    Column column = new Column(name, mayNameImages || isChosen || ColumnRole.mayName(name));
-    column.follow(options);
-    return column;
   }
 
   /** Finds a column whose text was kept, even if it is ignored. */
@@ -555,100 +437,6 @@ public final class Table {
             .isEmpty();
   }
 
-  private void checkHas(Path file, Set<String> names, String name, Path other) {
-    if (!names.contains(name)) {
-      throw new DataFormatException(
-          "%s has no column %s, but %s has; to leave it out, write 'ignore: [%s]' in %s.",
-          file, name, other, name, options.fileFor(file));
-    }
-  }
-
-  /** Adds a row of typed values, such as numbers and booleans. */
-  public void addRow(long line, IntFunction<?> cells) {
-    for (int c = 0; c < targets.size(); c++) {
-      add(c, cells.apply(c));
-    }
-    endRow(line);
-  }
-
-  private void add(int position, Object cell) {
-    switch (cell) {
-      case null -> add(position, "", Float.NaN);
-      case Number number -> add(position, Notation.text(number), number.floatValue());
-      // Spelt as in pandas, so that it matches another partner's CSV file.
-      case Boolean flag -> add(position, flag ? "True" : "False", flag ? 1 : 0);
-      default -> {
-        String text = cell.toString().strip();
-        add(position, text, Notation.POINT.number(text));
-      }
-    }
-  }
-
-  /**
-   * Adds a cell of text.
-   *
-   * @param number the cell's numeric value; NaN if the text is not a number
-   */
-  public void add(int position, String text, float number) {
-    Column target = targets.get(position);
-    String word = Float.isNaN(number) ? Notation.composed(text) : text;
-    String serial = Float.isNaN(number) && target.wantsNumbers() ? corrections.serial(text) : text;
-    if (!serial.equals(text)) {
-      add(position, serial, Notation.POINT.number(serial));
-    } else if (target.missingValues().contain(word, number)) {
-      target.addMissing(word, number);
-    } else {
-      target.add(word, Float.isInfinite(number) ? Float.NaN : number);
-    }
-  }
-
-  /**
-   * Ends a row.
-   *
-   * @param line its number in the file
-   */
-  public void endRow(long line) {
-    if (rows % CHECKED_ROWS == 0) { // check repeatedly, because text cells keep allocating
-      checkMemory(rows, 0);
-    }
-    lines[rows++] = line;
-    position++;
-    expect(1);
-  }
-
-  /**
-   * Makes room for further rows. Arrays that grow step by step would leave three times their size
-   * as garbage.
-   *
-   * @throws DataFormatException if the memory is too small
-   */
-  public void expect(long further) {
-    if (rows + further > lines.length) {
-      long room = Math.max(rows + further + 1, lines.length * 3L / 2);
-      checkMemory(room, (room - rows) * BYTES_PER_CELL * all.size());
-      lines = Arrays.copyOf(lines, Math.toIntExact(room));
-      targets.forEach(column -> column.reserve(lines.length));
-    }
-  }
-
-  private void checkMemory(long count, long bytes) {
-    if (count * all.size() >= MIN_CHECKED_CELLS) {
-      HeapGuard.check(parts.getLast().file().toString(), bytes + count * BYTES_PER_ROW);
-    }
-  }
-
-  /** Records that the next row of the file is skipped. */
-  public void leaveOut() {
-    leftOut.set(position++);
-  }
-
-  /** Removes a column that is not a feature, such as the names of image files. */
-  public void remove(Column column) {
-    removed.add(column.title());
-    columns.remove(column.name());
-    all.remove(column.name());
-  }
-
   /** Finds the columns by their new names from now on. */
   void indexColumns() {
     List<Column> renamed = columns();
@@ -687,34 +475,6 @@ public final class Table {
   }
 
   /**
-   * Applies the owner's options, mapping and schema. Call it once, after the last row.
-   *
-   * @throws DataFormatException if they do not fit the table
-   */
-  public void finish() {
-    all.values().forEach(Column::finish);
-    noteDeleted();
-    if (!mapping().isForNewRows()) {
-      ChangeLog.check(this);
-    }
-    checkNamed("ignore", mapping().isForNewRows() ? List.of() : options.ignore());
-    checkNamed(
-        options.identifier().isPresent() ? "identifier" : "together",
-        options.together().stream().toList());
-    checkNamed("keep", options.keep());
-    if (!mapping().isForNewRows()) {
-      checkNoInnerOptions();
-      checkNamed("schema", described());
-    }
-    mapping().applyTo(this);
-    options.agreed().ifPresent(agreed -> agreed.check(this));
-    if (!mapping().isForNewRows()) {
-      applySchema();
-    }
-    findTime();
-  }
-
-  /**
    * Sorts any time series, and returns the first row of each sample. A sample is a row, or a window
    * of successive rows.
    *
@@ -746,79 +506,6 @@ public final class Table {
     return samples;
   }
 
-  /** Refuses an options file inside a partition folder, because only the one above them is read. */
-  private void checkNoInnerOptions() {
-    for (Part part : parts) {
-      Path inner = part.file().resolveSibling(TableOptions.FILE);
-      if (!inner.equals(options.fileFor(part.file())) && Files.exists(inner)) {
-        throw new DataFormatException(
-            "%s is not read; move its options to %s.", inner, options.fileFor(part.file()));
-      }
-    }
-  }
-
-  /** The schema's columns that the files must have. Test data may lack the label. */
-  private List<String> described() {
-    List<String> labels = options.label().map(List::of).orElse(LabelColumn.DEFAULT_NAMES);
-    boolean lacksLabel = LabelColumn.byTitle(this, Optional.empty()).isEmpty();
-    List<String> unknown =
-        all.keySet().stream().filter(name -> options.guess(name).isEmpty()).toList();
-    return options.schema().columns().keySet().stream()
-        .filter(title -> !mapping().isDeclaredMissing(title) && !removed.contains(title))
-        .filter(title -> !(lacksLabel && labels.contains(title)))
-        .filter(title -> all.containsKey(title) || !isDropped(title, unknown))
-        .toList();
-  }
-
-  /**
-   * Whether a column was removed since an earlier version of the table, and not just misspelt. That
-   * is tolerated, because some runs may not need the column.
-   *
-   * @param unknown the titles that no earlier version had
-   */
-  private boolean isDropped(String title, List<String> unknown) {
-    return options.guess(title).isPresent() && NearMiss.of(title, unknown).isEmpty();
-  }
-
-  private void noteUnlistedClasses(Column label) {
-    List<String> values = label.declared().map(ColumnSchema::values).orElse(List.of());
-    Vocabulary listed = new Vocabulary(values);
-    Map<String, Integer> counts = values.isEmpty() ? Map.of() : label.original().counts();
-    for (String name : new TreeSet<>(counts.keySet())) {
-      if (!listed.contains(name)) {
-        notes.warnItem(
-            "unlisted-classes",
-            "The schema lacks these classes, so a run from it skips their rows: %s.",
-            name + " (" + Figures.count(counts.get(name), "row") + ")");
-      }
-    }
-  }
-
-  /** Limits the features to their declared ranges and categories. */
-  private void applySchema() {
-    Optional<Column> label = LabelColumn.byTitle(this, Optional.empty());
-    label.ifPresent(this::noteUnlistedClasses);
-    for (Column column : columns()) {
-      if (column.declared().filter(schema -> schema.kind().role == ColumnRole.VALUES).isEmpty()
-          || label.equals(Optional.of(column))) {
-        continue;
-      }
-      int changed =
-          column.role() == ColumnRole.VALUES
-              ? column.restrict(mapping().translation(column.name()))
-              : 0;
-      if (changed > 0) {
-        notes.add(
-            Diagnostic.warningOrInfo(
-                    changed > MANY_OUTSIDE * rows,
-                    "outside-schema",
-                    "Values outside the schema are clipped, or treated as 'other': %s.",
-                    Diagnostic.ITEMS)
-                .withItems(List.of(column.name() + " (" + Figures.count(changed, "row") + ")")));
-      }
-    }
-  }
-
   /** Brings the rows of each time series together, and returns their lengths. */
   private List<Integer> series() {
     IntStream files = IntStream.range(0, parts.size());
@@ -838,23 +525,5 @@ public final class Table {
     isReordered = !Arrays.equals(order, allRows());
     lines = Arrays.stream(order).mapToLong(row -> lines[row]).toArray();
     return series.stream().map(List::size).toList();
-  }
-
-  private void checkNamed(String option, List<String> names) {
-    for (String name : names) {
-      if (!all.containsKey(name)) {
-        throw new DataFormatException(
-            "%s: '%s' names a column %s, which %s lacks.%s",
-            Files.exists(options.fileFor(file())) ? options.fileFor(file()) : "The run's schema",
-            option,
-            name,
-            file(),
-            mapping().replaces(name)
-                ? " Use the column's name in the file, not the mapped one."
-                : NearMiss.of(name, all.keySet())
-                    .map(meant -> " Did you mean " + meant + "?")
-                    .orElse(""));
-      }
-    }
   }
 }

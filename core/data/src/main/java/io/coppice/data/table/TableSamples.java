@@ -9,6 +9,7 @@ import io.coppice.data.MissingValues;
 import io.coppice.data.SampleGroups;
 import io.coppice.data.Samples;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -121,11 +122,7 @@ public abstract class TableSamples implements Samples {
     List<Column> values = values();
     List<String> titles = values.stream().map(Column::title).toList();
     SampleGroups people =
-        new NamedPeople(
-            rows,
-            sample -> content(sample, values, titles),
-            Optional.of(table),
-            table.names(classes));
+        new NamedPeople(rows, content(values, titles), Optional.of(table), table.names(classes));
     return new Dataset(shape, this, labels, people).noting(table.notes().list());
   }
 
@@ -192,15 +189,19 @@ public abstract class TableSamples implements Samples {
    * Hashes a sample's cells. It sums their hashes, so that the order of the columns does not
    * matter.
    */
-  private long content(int sample, List<Column> columns, List<String> names) {
-    long hash = 0;
-    for (int c = 0; c < columns.size(); c++) {
+  private IntToLongFunction content(List<Column> columns, List<String> names) {
+    Column[] read = columns.toArray(Column[]::new);
+    long[] seeds = new long[read.length * length];
+    Arrays.setAll(seeds, at -> SplitMix64.seed(names.get(at / length).hashCode(), at % length));
+    return sample -> {
+      long hash = 0;
       for (int i = 0; i < length; i++) {
-        hash +=
-            SplitMix64.seed(names.get(c).hashCode(), i, columns.get(c).hash(starts[sample] + i));
+        for (int c = 0; c < read.length; c++) {
+          hash += SplitMix64.extended(seeds[c * length + i], read[c].hash(starts[sample] + i));
+        }
       }
-    }
-    return hash;
+      return hash;
+    };
   }
 
   /** What the files call these columns. Those that are declared missing are left out. */
@@ -220,7 +221,7 @@ public abstract class TableSamples implements Samples {
   public IntToLongFunction hashes(List<String> titles, boolean isMapped) {
     List<Column> read =
         titles.stream().map(table::inFile).map(c -> isMapped ? c : c.original()).toList();
-    return sample -> content(sample, read, titles);
+    return content(read, titles);
   }
 
   public boolean has(String column) {
@@ -267,7 +268,8 @@ public abstract class TableSamples implements Samples {
   @Override
   public OptionalLong hash(int sample, List<String> columns) {
     List<Column> read = columns.stream().map(table::column).toList();
-    return OptionalLong.of(content(sample, read, read.stream().map(Column::name).toList()));
+    return OptionalLong.of(
+        content(read, read.stream().map(Column::name).toList()).applyAsLong(sample));
   }
 
   @Override

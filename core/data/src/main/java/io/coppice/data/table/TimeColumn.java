@@ -6,10 +6,7 @@ import io.coppice.data.Timeline;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.DoubleSummaryStatistics;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.IntUnaryOperator;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.DoubleStream;
@@ -165,15 +162,18 @@ public record TimeColumn(
 
   /** From -1 if the times only fall, to 1 if they only rise. */
   private double direction(IntUnaryOperator machines) {
-    Map<Integer, Double> latest = new HashMap<>();
-    DoubleSummaryStatistics signs = new DoubleSummaryStatistics();
+    double[] latest =
+        new double[IntStream.range(0, times.length).map(machines).max().orElse(0) + 1];
+    Arrays.fill(latest, Double.NaN);
+    int rises = 0;
+    int falls = 0;
     for (int row = 0; row < times.length; row++) {
-      Double before = latest.put(machines.applyAsInt(row), times[row]);
-      if (before != null && before != times[row]) {
-        signs.accept(Math.signum(times[row] - before));
-      }
+      int machine = machines.applyAsInt(row);
+      rises += times[row] > latest[machine] ? 1 : 0;
+      falls += times[row] < latest[machine] ? 1 : 0;
+      latest[machine] = times[row];
     }
-    return signs.getAverage();
+    return (rises - falls) / Math.max(1.0, rises + falls);
   }
 
   /**

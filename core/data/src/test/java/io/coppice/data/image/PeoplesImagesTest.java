@@ -7,6 +7,7 @@ import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Shape;
@@ -157,9 +158,10 @@ class PeoplesImagesTest {
         .containsExactly("cat", "dog");
     Dataset test = Datasets.open(directory, Split.TEST);
     Shape input = new Shape(3, 8, 8);
-    assertThat(test.preprocessToPredict(DataSpec.numbered(2), input).name(0)).isEqualTo("7");
+    assertThat(new Preprocessing(DataSpec.numbered(2)).toPredict(test, input).name(0))
+        .isEqualTo("7");
     Dataset table = Datasets.open(directory.resolve("test.csv"), Split.TEST);
-    assertThatThrownBy(() -> table.preprocessToPredict(DataSpec.numbered(2), input))
+    assertThatThrownBy(() -> new Preprocessing(DataSpec.numbered(2)).toPredict(table, input))
         .hasMessage(
             "The run takes images, and these data are a table; name the folder with the"
                 + " images.");

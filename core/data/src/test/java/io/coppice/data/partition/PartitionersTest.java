@@ -7,6 +7,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import java.io.IOException;
@@ -118,7 +119,7 @@ class PartitionersTest {
             Optional.empty(),
             List.of("x", "y"),
             List.of(new Feature.Number("site", 0, 1, OptionalDouble.empty())));
-    assertThatThrownBy(() -> prepared.preprocess(run))
+    assertThatThrownBy(() -> new Preprocessing(run).apply(prepared))
         .hasMessage(
             "site is a feature of the run, so it cannot also divide the data among agents.");
     assertThatThrownBy(() -> Partitioners.parse("by:clinic").prepare(data))

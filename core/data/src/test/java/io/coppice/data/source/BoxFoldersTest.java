@@ -118,7 +118,7 @@ class BoxFoldersTest {
 
     assertShows(parts().train(), train);
     assertShows(parts().test(), test);
-    assertShows(Datasets.openToPredict(directory, 0, Optional.empty()), test);
+    assertShows(Datasets.openToPredict(directory, 0, Optional.empty(), Optional.empty()), test);
   }
 
   @Test

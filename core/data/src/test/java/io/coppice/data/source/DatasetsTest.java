@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.testing.Repository;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -107,7 +108,7 @@ class DatasetsTest {
     float[] image = new float[3072];
     data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo(1);
-    data = data.preprocess(data.spec());
+    data = new Preprocessing(data.spec()).apply(data);
     data.copySample(0, image, 0);
     assertThat(image[0]).isEqualTo((1 - 0.4914f) / 0.2023f);
     assertThat(image[1024 + 33]).isEqualTo((51 / 255f - 0.4822f) / 0.1994f);

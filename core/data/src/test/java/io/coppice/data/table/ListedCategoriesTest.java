@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.prediction.Row;
@@ -46,7 +47,9 @@ class ListedCategoriesTest {
     Dataset read = Datasets.open(file, Split.TRAIN);
 
     for (Dataset rows :
-        List.of(read.preprocess(RUN), read.preprocessPrivately(RUN, new Shape(3, 1, 1)))) {
+        List.of(
+            new Preprocessing(RUN).apply(read),
+            new Preprocessing(RUN).privately(read, new Shape(3, 1, 1)))) {
       float[] inputs = new float[9];
       IntStream.range(0, 3).forEach(row -> rows.copySample(row, inputs, 3 * row));
       assertThat(inputs).containsExactly(0, 1, 0, 1, 0, 0, 0, 0, 1);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.checks.MappingAdvice;
@@ -59,7 +60,7 @@ class MappingTest {
   void defineRun() throws IOException {
     Dataset common = read(text -> text, "");
     run = common.spec();
-    expected = inputs(common.preprocess(run));
+    expected = inputs(new Preprocessing(run).apply(common));
   }
 
   private Dataset read(UnaryOperator<String> export, String options) throws IOException {
@@ -93,7 +94,7 @@ class MappingTest {
   }
 
   private String failure(UnaryOperator<String> export, String options) {
-    return catchThrowable(() -> read(export, options).preprocessPrivately(run, input()))
+    return catchThrowable(() -> new Preprocessing(run).privately(read(export, options), input()))
         .getMessage();
   }
 
@@ -113,8 +114,8 @@ class MappingTest {
         advised("words", SchemaSkew.unknownWords(read(export, options), run).getFirst().text());
 
     Dataset mapped = read(export, options);
-    assertThat(inputs(mapped.preprocessPrivately(run, input()))).isEqualTo(expected);
-    assertThat(inputs(mapped.preprocessByRecord(run, input()))).isEqualTo(expected);
+    assertThat(inputs(new Preprocessing(run).privately(mapped, input()))).isEqualTo(expected);
+    assertThat(inputs(new Preprocessing(run).byRecord(mapped, input()))).isEqualTo(expected);
     assertThat(new ExpectedSchema(mapped).differences(run, true)).isEmpty();
   }
 
@@ -131,15 +132,19 @@ class MappingTest {
 
   @Test
   void aMissingOrHiddenColumnCountsAsEmpty() throws IOException {
-    List<String> empty = inputs(read(text -> text.replaceAll("\\d+\\.5", ""), "").preprocess(run));
+    List<String> empty =
+        inputs(new Preprocessing(run).apply(read(text -> text.replaceAll("\\d+\\.5", ""), "")));
     UnaryOperator<String> lacking = text -> text.replaceAll(",(crp|\\d+\\.5)", "");
-    assertThat(inputs(read(lacking, advised("missing", failure(lacking, ""))).preprocess(run)))
+    assertThat(
+            inputs(
+                new Preprocessing(run)
+                    .apply(read(lacking, advised("missing", failure(lacking, ""))))))
         .isEqualTo(empty);
 
     String hidden = "ignore: [crp]\n";
     Dataset data =
         read(text -> text, hidden + advised("missing|columns", failure(text -> text, hidden)));
-    assertThat(inputs(data.preprocessByRecord(run, input())))
+    assertThat(inputs(new Preprocessing(run).byRecord(data, input())))
         .isEqualTo(empty)
         .isNotEqualTo(expected);
     assertThat(new ExpectedSchema(data).shown()).containsEntry("missing", List.of("crp"));
@@ -197,7 +202,7 @@ class MappingTest {
     String advice =
         MappingAdvice.toSwap(read(export, "classes: {0: ill, 1: well}"), run, "ill", "well");
     assertThat(advice).endsWith("instead of their present mapping");
-    assertThat(inputs(read(export, advised("classes", advice)).preprocess(run)))
+    assertThat(inputs(new Preprocessing(run).apply(read(export, advised("classes", advice)))))
         .isEqualTo(expected);
     assertThat(
             MappingAdvice.toSwap(
@@ -232,7 +237,7 @@ class MappingTest {
     UnaryOperator<String> export = text -> text.replace("sex", "gender").replace(",f,", ",no,");
     String options =
         "columns: {gender: sex, after.gender: sex}\nwords: {gender: {no: f}}\ngaps: [-9]";
-    assertThat(inputs(read(export, options).preprocess(run))).isEqualTo(expected);
+    assertThat(inputs(new Preprocessing(run).apply(read(export, options)))).isEqualTo(expected);
 
     Path today = Files.createDirectory(directory.resolve("today")).resolve("events.jsonl");
     Files.writeString(
@@ -240,12 +245,15 @@ class MappingTest {
     Optional<Path> trainedOn = Optional.of(directory.resolve("a.csv"));
     Throwable lacking =
         catchThrowable(
-            () -> Datasets.openToPredict(today, 1, trainedOn).preprocessToPredict(run, input()));
+            () ->
+                new Preprocessing(run)
+                    .toPredict(
+                        Datasets.openToPredict(today, 1, trainedOn, Optional.empty()), input()));
     Files.writeString(today.resolveSibling("data.yaml"), advised("columns", lacking.getMessage()));
 
     float[] inputs = new float[run.inputs()];
-    Datasets.openToPredict(today, 1, trainedOn)
-        .preprocessToPredict(run, input())
+    new Preprocessing(run)
+        .toPredict(Datasets.openToPredict(today, 1, trainedOn, Optional.empty()), input())
         .copySample(0, inputs, 0);
     Row mapped = new RowReader(run).read(Map.of("age", "", "sex", "f", "crp", 100.5));
     assertThat(inputs).isEqualTo(new RowEncoder(run).inputs(List.of(mapped)));

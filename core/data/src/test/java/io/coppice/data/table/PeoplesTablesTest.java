@@ -8,6 +8,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Proposal;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -81,7 +82,8 @@ class PeoplesTablesTest {
     } else {
       assertThat(notes).anySatisfy(note -> assertThat(note).asString().contains(told));
     }
-    assertThat(parts.test().preprocess(proposal.spec()).size()).isEqualTo(parts.test().size());
+    assertThat(new Preprocessing(proposal.spec()).apply(parts.test()).size())
+        .isEqualTo(parts.test().size());
   }
 
   private static void assertAgreedSchemaReadsTheSame(Path table) {
@@ -227,7 +229,10 @@ class PeoplesTablesTest {
             List.of(
                 new Feature.Number("income", 1610, 500, OptionalDouble.empty()),
                 new Feature.Category("work", List.of("home", "office"))));
-    assertThat(Datasets.open(directory.resolve("a.csv"), Split.TRAIN).preprocess(run).notes())
+    assertThat(
+            new Preprocessing(run)
+                .apply(Datasets.open(directory.resolve("a.csv"), Split.TRAIN))
+                .notes())
         .map(Diagnostic::toString)
         .containsExactly(
             "Warning: These means are far from the run's, so check for another unit or"
@@ -316,7 +321,7 @@ class PeoplesTablesTest {
               Optional.empty(),
               List.of("tea", word),
               List.of(new Feature.Category(word + " 1", List.of(word))));
-      Dataset data = Datasets.open(file, Split.TRAIN).preprocess(run);
+      Dataset data = new Preprocessing(run).apply(Datasets.open(file, Split.TRAIN));
       float[] inputs = new float[2];
       data.copySample(0, inputs, 0);
       assertThat(inputs).containsExactly(1, 0);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -44,8 +45,8 @@ class SampleGroupsTest {
     Dataset all =
         open(write("a.csv", "patient,x,label", 90, i -> "P" + i / 3 + "," + i + ".5," + i % 2));
     Dataset few =
-        open(write("b.csv", "x,label,PatientID", 4, i -> i + ".7,1,p" + (9 - i / 2)))
-            .preprocess(all.spec());
+        new Preprocessing(all.spec())
+            .apply(open(write("b.csv", "x,label,PatientID", 4, i -> i + ".7,1,p" + (9 - i / 2))));
     assertThat(all.people()).isEqualTo(30);
     assertThat(few.people()).isEqualTo(2);
     assertThat(few.subset(new int[] {3}).person(0)).isEqualTo(all.person(24));
@@ -258,7 +259,8 @@ class SampleGroupsTest {
                   200 + more,
                   i -> (i < more ? "Q" : "P" + (i - more) % 20) + "," + (i - more) + ".5,a"));
       assertThat(
-              data.preprocessByRecord(data.spec(), new io.coppice.engine.nn.Shape(1, 1, 4))
+              new Preprocessing(data.spec())
+                  .byRecord(data, new io.coppice.engine.nn.Shape(1, 1, 4))
                   .records())
           .hasDimensions(20, 2);
       windows.add(

@@ -9,6 +9,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -55,13 +56,13 @@ class TablesTest {
             List.of(
                 new Feature.Number("a", 10, 5, OptionalDouble.empty()),
                 new Feature.Number("b", 1, 2, OptionalDouble.empty())));
-    Dataset fitted = data.preprocess(run);
+    Dataset fitted = new Preprocessing(run).apply(data);
     assertThat(fitted.shape()).isEqualTo(new Dataset.Shape(2, 1, 1, 3));
     assertThat(sample(fitted, 0)).containsExactly(0, 0);
     assertThat(sample(fitted, 1)).containsExactly(2, 1);
     assertThat(fitted.label(0)).isEqualTo(2);
     assertThat(fitted.label(1)).isEqualTo(1);
-    assertThat(data.subset(new int[] {1}).preprocess(run).label(0)).isEqualTo(1);
+    assertThat(new Preprocessing(run).apply(data.subset(new int[] {1})).label(0)).isEqualTo(1);
   }
 
   @Test
@@ -78,14 +79,14 @@ class TablesTest {
   void namesWhatDoesNotFitTheRun() throws IOException {
     Dataset data = read("a,b,label\n1,x,yes\n3,4,perhaps\n");
     Path file = directory.resolve("a.csv");
-    assertThatThrownBy(() -> data.preprocess(spec(List.of("no", "yes"), "a")))
+    assertThatThrownBy(() -> new Preprocessing(spec(List.of("no", "yes"), "a")).apply(data))
         .isInstanceOf(DataFormatException.class)
         .hasMessage(file + ":3: There is no class 'perhaps' in this run; its classes are no, yes.");
-    assertThatThrownBy(() -> data.preprocess(spec(List.of("perhaps", "yes"), "c")))
+    assertThatThrownBy(() -> new Preprocessing(spec(List.of("perhaps", "yes"), "c")).apply(data))
         .hasMessage(
             "%s has no column c, which the run needs; it has a, b. If only the name differs, write 'columns: {a: c}' in %s. If you have no such column, write 'missing: [c]'.",
             file, directory.resolve("data.yaml"));
-    assertThatThrownBy(() -> data.preprocess(DataSpec.numbered(2)))
+    assertThatThrownBy(() -> new Preprocessing(DataSpec.numbered(2)).apply(data))
         .hasMessageContaining("The run does not name the columns of its tables");
   }
 
@@ -119,8 +120,10 @@ class TablesTest {
             null,
             null);
     Dataset data =
-        read("age,size,work,label,ill\n50,1,home,x,yes\n?,,1.0,x,no\n30,2,field,x,yes\n1,1,1,x,so\n")
-            .preprocess(run);
+        new Preprocessing(run)
+            .apply(
+                read(
+                    "age,size,work,label,ill\n50,1,home,x,yes\n?,,1.0,x,no\n30,2,field,x,yes\n1,1,1,x,so\n"));
     assertThat(data.shape()).isEqualTo(new Dataset.Shape(5, 1, 1, 2));
     assertThat(sample(data, 0)).containsExactly(1, 0, 0, 1, -2);
     assertThat(sample(data, 1)).containsExactly(0, 1, 0, 0, 2);
@@ -210,13 +213,13 @@ class TablesTest {
     assertThat(spec.classes()).isEmpty();
     assertThat(spec.target()).contains(new Target(5.9875, 5.3881, "")); // without the wild 1e3
 
-    Dataset fitted = data.preprocess(spec);
+    Dataset fitted = new Preprocessing(spec).apply(data);
     assertThat(fitted.classes()).isEqualTo(1);
     assertThat(fitted.targetValue(39)).isEqualTo((float) ((1000 - 5.9875) / 5.3881));
     assertThat(fitted.target().orElseThrow().number(fitted.targetValue(40)))
         .isCloseTo(-0.5, within(1e-4));
     Dataset words = read(twenty + "5,dear\n");
-    assertThat(words.preprocess(spec).notes())
+    assertThat(new Preprocessing(spec).apply(words).notes())
         .map(Diagnostic::toString)
         .containsExactly("Warning: Skipped 1 of 40 samples, because they have no label.");
   }
@@ -260,6 +263,6 @@ class TablesTest {
     Dataset data = read("year,constant,label\n2001,0.1234567,a\n2003,0.1234567,b\n");
     DataSpec run = data.spec();
     assertThat(run.ignored()).containsExactly("constant");
-    assertThat(sample(data.preprocess(run), 1)).containsExactly(1);
+    assertThat(sample(new Preprocessing(run).apply(data), 1)).containsExactly(1);
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 import io.coppice.common.Diagnostic;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.partition.Partitioners;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -150,7 +151,7 @@ class TimeTest {
     assertThat(data.notes())
         .map(Diagnostic::toString)
         .anyMatch(note -> note.startsWith("Warning: 1 of 70,000 rows have no"));
-    assertThat(data.preprocess(data.spec()).name(0)).isEqualTo("a.csv:69994");
+    assertThat(new Preprocessing(data.spec()).apply(data).name(0)).isEqualTo("a.csv:69994");
   }
 
   @ParameterizedTest

@@ -2,8 +2,10 @@ package io.coppice.learning.export;
 
 import static io.coppice.common.Preconditions.format;
 
+import io.coppice.common.user.WorkStep;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notation;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Target;
 import io.coppice.engine.nn.LayerStack;
 import io.coppice.learning.training.ClassMetrics;
@@ -120,21 +122,24 @@ public final class Predictions {
   /** Predicts a data set, and chooses each class by the decision thresholds. */
   public Predictions(TrainedModel model, Dataset data, Thresholds thresholds) {
     LayerStack stack = model.architecture().stack();
-    inputs = data.preprocessToPredict(model.data(), stack.input());
+    inputs = new Preprocessing(model.data()).toPredict(data, stack.input());
     predicted = new int[inputs.size()];
     favoured = new int[inputs.size()];
     values = new double[inputs.size()][];
     int batch = inputs.size() == 1 ? 1 : Evaluator.batchSize(stack, model.mask());
     Predictor predictor = model.predictor(batch);
-    for (int i = 0; i < inputs.size(); i++) {
-      int at = i % batch;
-      if (at == 0) {
-        predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
-        predictor.compute();
+    try (WorkStep step = new WorkStep("predicting", inputs.size())) {
+      for (int i = 0; i < inputs.size(); i++) {
+        int at = i % batch;
+        if (at == 0) {
+          predictor.read(inputs, i, Math.min(batch, inputs.size() - i));
+          predictor.compute();
+        }
+        values[i] = values(predictor, at, inputs.target());
+        predicted[i] = thresholds.answer(values[i], predictor.predicted(at));
+        favoured[i] = predictor.favoured(at);
+        step.advance();
       }
-      values[i] = values(predictor, at, inputs.target());
-      predicted[i] = thresholds.answer(values[i], predictor.predicted(at));
-      favoured[i] = predictor.favoured(at);
     }
   }
 
@@ -142,9 +147,7 @@ public final class Predictions {
   public static double[] values(Predictor predictor, int sample, Optional<Target> target) {
     return target.isPresent()
         ? new double[] {target.get().number(predictor.logit(sample, 0))}
-        : IntStream.range(0, predictor.classes())
-            .mapToDouble(label -> predictor.probability(sample, label))
-            .toArray();
+        : predictor.probabilities(sample);
   }
 
   /** The preprocessed samples. */

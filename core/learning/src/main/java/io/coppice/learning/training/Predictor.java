@@ -191,6 +191,16 @@ public final class Predictor {
     return loss.probability(corrected(sample), 0, classes(), label);
   }
 
+  /** The {@link #probability} of each class. */
+  public double[] probabilities(int sample) {
+    float[] own = corrected(sample);
+    double[] probabilities = new double[own.length];
+    for (int label = 0; label < own.length; label++) {
+      probabilities[label] = loss.probability(own, 0, own.length, label);
+    }
+    return probabilities;
+  }
+
   private float[] corrected(int sample) {
     float[] own = Arrays.copyOfRange(logits, at(sample), at(sample) + classes());
     LabelledBatch.subtract(offsets, own);

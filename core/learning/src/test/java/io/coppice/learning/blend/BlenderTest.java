@@ -11,6 +11,7 @@ import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -101,7 +102,7 @@ class BlenderTest {
   }
 
   private static Dataset inputs(Dataset table, TrainedModel model) {
-    return table.preprocess(model.data(), model.architecture().stack().input());
+    return new Preprocessing(model.data()).apply(table, model.architecture().stack().input());
   }
 
   @ParameterizedTest

@@ -16,6 +16,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Target;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
@@ -276,7 +277,7 @@ class OnnxFileTest {
             Optional.empty(),
             null,
             null);
-    Dataset inputs = Datasets.open(table, Split.TRAIN).preprocess(data);
+    Dataset inputs = new Preprocessing(data).apply(Datasets.open(table, Split.TRAIN));
     TrainedModel plain = TestModels.of(new Architecture("mlp", data.inputs(), 1, window, 2), 3);
     TrainedModel model =
         new TrainedModel(

@@ -8,6 +8,7 @@ import io.coppice.common.model.RandomMask;
 import io.coppice.common.model.Weights;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.engine.nn.Architecture;
@@ -144,7 +145,7 @@ class ClippedGradientSumTest {
             90,
             i -> "P" + i % 30 + "," + (90 + i) + ".5," + (i % 30 == 7 ? 7 : i % 2));
     DataSpec crafted = all.spec().withoutRamps().with(List.of("7", "nobody"), List.of());
-    Dataset fitted = all.preprocessByRecord(crafted, new Shape(1, 1, 1));
+    Dataset fitted = new Preprocessing(crafted).byRecord(all, new Shape(1, 1, 1));
     assertThat(fitted.records()).hasDimensions(30, 3);
     assertThat(fitted.aboutRecords()).contains("the same patient");
 
@@ -154,7 +155,8 @@ class ClippedGradientSumTest {
     assertThat(length(sum(network, fitted, model, Mask.full(network.layout()))))
         .isBetween(0.99 * REACH, REACH);
     Dataset unknown =
-        all.preprocessByRecord(crafted.with(List.of("a", "b"), List.of()), new Shape(1, 1, 1));
+        new Preprocessing(crafted.with(List.of("a", "b"), List.of()))
+            .byRecord(all, new Shape(1, 1, 1));
     assertThat(sum(network, unknown, model, Mask.full(network.layout()))).containsOnly(0);
   }
 
@@ -174,7 +176,7 @@ class ClippedGradientSumTest {
                         random.nextGaussian() * (random.nextInt(10) == 0 ? 1e30 : 1),
                         "abcd".charAt(random.nextInt(4))));
     DataSpec spec = all.spec().withoutRamps().with(List.of("a", "b", "c"), List.of());
-    Dataset data = all.preprocessByRecord(spec, new Shape(1, 1, 1));
+    Dataset data = new Preprocessing(spec).byRecord(all, new Shape(1, 1, 1));
     List<Double> weights = random.doubles(3, -3, 3).map(x -> Math.pow(10, x)).boxed().toList();
     Architecture network = new Architecture("shallow", 1, 1, 1, 3);
     float[] model = InitialParameters.of(network, seed);
@@ -212,8 +214,8 @@ class ClippedGradientSumTest {
       Dataset series = table("patient,x,label", 80, i -> "P" + i / 4 + "," + i + ".5," + i / 4 % 2);
       assertThatThrownBy(
               () ->
-                  series.preprocessByRecord(
-                      series.spec().withoutRamps(), new Shape(1, 1, series.width())))
+                  new Preprocessing(series.spec().withoutRamps())
+                      .byRecord(series, new Shape(1, 1, series.width())))
           .hasMessageStartingWith("With privacy.epsilon, ");
     }
   }

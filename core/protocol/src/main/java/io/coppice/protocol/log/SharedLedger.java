@@ -37,10 +37,14 @@ public final class SharedLedger {
    */
   private static final Duration TURN = Duration.ofMillis(200);
 
+  /** After so long without a record, readers of a relay wait for its answer instead of in turns. */
+  private static final Duration QUIET = Duration.ofSeconds(10);
+
   private final Transport transport;
   private final Lock fetching = new ReentrantLock(true);
   private volatile LogTail tail = new LogTail(MEMORY_BYTES);
 
+  private volatile long lastRecord = System.nanoTime();
   private final AtomicInteger readers = new AtomicInteger();
 
   /** The shared connection, which a fetch opens if it is null. Guarded by {@link #fetching}. */
@@ -116,6 +120,7 @@ public final class SharedLedger {
       fetching.unlock();
     }
     if (hasNews) {
+      lastRecord = System.nanoTime();
       transport.arrivals().ifPresent(Arrivals::signal);
     }
     return known.read(from, Duration.ZERO);
@@ -168,11 +173,18 @@ public final class SharedLedger {
       Map<Place, Long> others = new HashMap<>();
       from.forEach((at, offset) -> (TOPICS.contains(at.topic()) ? shared : others).put(at, offset));
       Optional<CountDownLatch> arrival = transport.arrivals().map(Arrivals::next);
+      boolean isQuiet =
+          others.isEmpty()
+              && arrival.isPresent()
+              && System.nanoTime() - lastRecord > QUIET.toNanos();
       Duration turn = Collections.min(List.of(atMost, TURN));
       Optional<Fetched> held =
           shared.isEmpty()
               ? Optional.empty()
-              : read(known, shared, others.isEmpty() ? turn : Duration.ZERO);
+              : read(known, shared, others.isEmpty() && !isQuiet ? turn : Duration.ZERO);
+      if (isQuiet && held.isPresent() && held.get().next().equals(from)) {
+        var _ = arrival.get().await(atMost.toNanos(), TimeUnit.NANOSECONDS);
+      }
       if (held.isEmpty() || others.isEmpty()) {
         return held.orElseGet(() -> own.fetch(from, atMost));
       }

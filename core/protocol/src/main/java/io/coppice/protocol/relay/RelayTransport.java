@@ -47,6 +47,7 @@ public final class RelayTransport implements Transport, SchemaRegistry {
 
   private final Arrivals arrivals = new Arrivals();
   private final AtomicLong news = new AtomicLong();
+  private volatile Runnable onNews = () -> {};
   private volatile String seen = "nothing";
 
   private RelayTransport(ClusterConfig cluster) {
@@ -157,7 +158,13 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     } finally {
       news.incrementAndGet();
       calm.countDown();
+      onNews.run();
     }
+  }
+
+  /** Calls the listener whenever {@link #awaitNews} returns. */
+  public void onNews(Runnable listener) {
+    onNews = listener;
   }
 
   /** How often {@link #awaitNews} has returned. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.PixelScaling;
+import io.coppice.data.Preprocessing;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.schemas.Architecture;
 import io.coppice.schemas.DataDefinition;
@@ -92,7 +93,8 @@ class DisclosureLimitsTest {
             .setArchitecture(
                 new Architecture(network, List.of(1, 28, 28), 2, null, null, null, false))
             .build();
-    return DisclosureLimits.scalingFault(ages.preprocess(scaledBy(mean, deviation)), run);
+    return DisclosureLimits.scalingFault(
+        new Preprocessing(scaledBy(mean, deviation)).apply(ages), run);
   }
 
   private static Dataset ages(float... values) {

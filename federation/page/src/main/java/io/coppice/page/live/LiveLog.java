@@ -28,6 +28,7 @@ import java.util.stream.Collectors;
 public final class LiveLog implements AutoCloseable {
 
   private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration PATIENCE = Duration.ofMillis(500);
 
   private final EventLog log;
   private final MaskStore masks;
@@ -99,6 +100,7 @@ public final class LiveLog implements AutoCloseable {
         reader.followFromStart(Topic.METRICS);
         reader.followSince(List.of(Topic.SUBMISSIONS), state.openSince());
         while (!stopped) {
+          long before = entries;
           poll(reader);
           state.read(
               reader.hasReachedEnd()
@@ -106,7 +108,8 @@ public final class LiveLog implements AutoCloseable {
                   : (double) entries / (entries + Math.max(1, reader.lag())));
           if (reader.hasReachedEnd() && reader.lag() == 0) {
             progressed();
-            LockSupport.parkNanos(POLL.toNanos()); // otherwise each record would cost a request
+            // Without this pause, each record would cost a request.
+            LockSupport.parkNanos(entries == before ? 0 : POLL.toNanos());
           }
         }
       }
@@ -121,7 +124,7 @@ public final class LiveLog implements AutoCloseable {
 
     private void poll(LogReader reader) {
       Map<Boolean, List<Entry>> read =
-          reader.poll(POLL).stream()
+          reader.poll(PATIENCE).stream()
               .collect(Collectors.partitioningBy(entry -> entry.topic() == Topic.RUNS));
       boolean addsAll = true;
       for (Entry entry : read.get(true)) {

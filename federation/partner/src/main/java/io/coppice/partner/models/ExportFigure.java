@@ -178,11 +178,11 @@ record ExportFigure(
     String name = feature.name();
     int missing = column.missing();
     if (feature instanceof Feature.Number number) {
-      double[] numbers = SchemaSkew.numbers(column, number);
+      float[] numbers = SchemaSkew.numbers(column, number);
 
       double[] logs =
-          DoubleStream.of(numbers)
-              .map(x -> Math.log(Math.abs(x)))
+          IntStream.range(0, numbers.length)
+              .mapToDouble(i -> Math.log(Math.abs(numbers[i])))
               .filter(Double::isFinite)
               .toArray();
       missing = column.size() - logs.length;

@@ -1,16 +1,19 @@
 package io.coppice.data.table.checks;
 
+import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.data.Bounds;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
+import io.coppice.data.SortedValues;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
 import io.coppice.data.table.TableSamples;
@@ -154,10 +157,14 @@ public final class LabelLeaks {
     IntPredicate isFilled =
         i ->
             hasNumbers
-                ? !Float.isNaN(column.number(row(i))) && !codes.contains(column.number(row(i)))
+                ? !Float.isNaN(column.number(row(i)))
+                    && (codes.isEmpty() || !codes.contains(column.number(row(i))))
                 : column.word(row(i)) != Column.EMPTY;
     int[] filled = Arrays.stream(samples).filter(isFilled).toArray();
-    int[] gaps = Arrays.stream(samples).filter(isFilled.negate()).toArray();
+    int[] gaps =
+        filled.length == samples.length
+            ? new int[0]
+            : Arrays.stream(samples).filter(isFilled.negate()).toArray();
     if (givesAway(filled, gaps) || givesAway(gaps, filled)) {
       return Optional.of(" (by whether it is missing)");
     }
@@ -202,20 +209,17 @@ public final class LabelLeaks {
 
   /** The samples in the order of their values, cut into cells that keep equal values together. */
   private static List<int[]> cells(int[] some, IntToDoubleFunction value, int least) {
-    double[] sorted = Arrays.stream(some).mapToDouble(value).sorted().toArray();
+    SortedValues sorted =
+        SortedValues.of(floats(some.length, i -> value.applyAsDouble(some[i])), Bounds.NONE);
     int[] order = new int[some.length];
-    int[] taken = new int[some.length];
-    for (int sample : some) {
-      int at = below(sorted, value.applyAsDouble(sample));
-      order[at + taken[at]++] = sample;
-    }
+    Arrays.setAll(order, rank -> some[sorted.index(rank)]);
     List<int[]> cells = new ArrayList<>();
     for (int start = 0, end = least; end <= order.length; end++) {
       boolean isLast = end == order.length;
       if (isLast
           || (end - start >= least
               && end + least <= order.length
-              && sorted[end] > sorted[end - 1])) {
+              && sorted.value(end) > sorted.value(end - 1))) {
         cells.add(Arrays.copyOfRange(order, start, end));
         start = end;
       }
@@ -309,7 +313,9 @@ public final class LabelLeaks {
 
   private int[] counts(int[] cell) {
     int[] counts = new int[data.classes()];
-    Arrays.stream(cell).forEach(sample -> counts[(int) labels[sample]]++);
+    for (int sample : cell) {
+      counts[(int) labels[sample]]++;
+    }
     return counts;
   }
 

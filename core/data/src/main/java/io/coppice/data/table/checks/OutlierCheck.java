@@ -1,5 +1,6 @@
 package io.coppice.data.table.checks;
 
+import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Figures;
@@ -9,6 +10,7 @@ import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
+import io.coppice.data.SortedValues;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.ColumnRole;
 import io.coppice.data.table.DateParts;
@@ -17,12 +19,12 @@ import io.coppice.data.table.OwnedRows;
 import io.coppice.data.table.Table;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.DoubleSummaryStatistics;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -69,15 +71,16 @@ public final class OutlierCheck {
     this.column = column;
     this.classes = classes;
     this.stride = stride;
-    this.rows =
-        IntStream.range(0, table.rows() / stride)
-            // Sample at random offsets, because a fixed stride could miss units that alternate by
-            // row.
-            .map(i -> i * stride + Math.floorMod(SplitMix64.seed(i), stride))
-            .filter(row -> Math.abs(column.number(row)) > 0)
-            .toArray();
-    this.logs =
-        Arrays.stream(rows).mapToDouble(row -> Math.log(Math.abs(column.number(row)))).toArray();
+    int[] found = new int[table.rows() / stride];
+    int count = 0;
+    for (int i = 0; i < found.length; i++) {
+      // Sample at random offsets, because a fixed stride could miss units that alternate by row.
+      found[count] = stride == 1 ? i : i * stride + Math.floorMod(SplitMix64.seed(i), stride);
+      count += Math.abs(column.number(found[count])) > 0 ? 1 : 0;
+    }
+    this.rows = Arrays.copyOf(found, count);
+    this.logs = new double[count];
+    Arrays.setAll(logs, i -> Math.log(Math.abs(column.number(rows[i]))));
   }
 
   /** Checks all numeric columns, and adds warnings to the table's notes. */
@@ -85,7 +88,7 @@ public final class OutlierCheck {
     Optional<Column> classes =
         label.column().filter(column -> column.different() <= RareValueSuppression.MIN_COUNTED);
     Notes notes = table.notes();
-    long[] persons = LongStream.range(0, table.rows()).toArray();
+
     for (Column column : table.columns()) {
       if (column.role() == ColumnRole.VALUES
           && column.isNumber()
@@ -104,7 +107,7 @@ public final class OutlierCheck {
               "These columns seem to mix two units; if so, convert them: %s.",
               units.get());
         } else {
-          values.noteOutliers(persons, notes);
+          values.noteOutliers(notes);
         }
       }
     }
@@ -143,8 +146,8 @@ public final class OutlierCheck {
     }
   }
 
-  private void noteOutliers(long[] persons, Notes notes) {
-    Bounds common = Bounds.of(column::number, persons).orElse(Bounds.NONE);
+  private void noteOutliers(Notes notes) {
+    Bounds common = Bounds.of(column.cells()).orElse(Bounds.NONE);
     if (common.widened().low() <= column.range().getMin()
         && column.range().getMax() <= common.widened().high()) {
       return;
@@ -220,11 +223,13 @@ public final class OutlierCheck {
       return Optional.empty();
     }
     double step = mean(at, size) - mean(0, at);
+    if (Math.abs(step) < JUMP) {
+      return Optional.empty();
+    }
     double nearby = mean(at, at + MIN) - mean(at - MIN, at);
     double spread = Math.max(deviation(0, at), deviation(at, size));
     boolean jumps =
-        Math.abs(step) >= JUMP
-            && Math.abs(step) >= APART * spread
+        Math.abs(step) >= APART * spread
             && nearby / step > 0.5
             && (logs[at] - logs[at - 1]) / step > 0.25;
     return jumps && mayBeUnits(i -> i >= at)
@@ -237,7 +242,10 @@ public final class OutlierCheck {
    * values.
    */
   private Optional<String> twoRanges() {
-    double[] sorted = Arrays.stream(logs).sorted().toArray();
+    SortedValues sizes =
+        SortedValues.of(floats(rows.length, i -> Math.abs(column.number(rows[i]))), Bounds.NONE);
+    double[] sorted = new double[logs.length];
+    Arrays.setAll(sorted, rank -> logs[sizes.index(rank)]);
     for (int at = MIN; at <= sorted.length - MIN; at++) {
       if (sorted[at] - sorted[at - 1] < WIDE) {
         continue;
@@ -283,7 +291,11 @@ public final class OutlierCheck {
   }
 
   private double mean(int from, int to) {
-    return Arrays.stream(logs, from, to).average().orElseThrow();
+    DoubleSummaryStatistics all = new DoubleSummaryStatistics();
+    for (int i = from; i < to; i++) {
+      all.accept(logs[i]);
+    }
+    return all.getAverage();
   }
 
   private double deviation(int from, int to) {

@@ -3,11 +3,11 @@ package io.coppice.data.table.checks;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.data.Bounds;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.MissingValues;
-import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
 import io.coppice.data.RareValueSuppression;
@@ -25,8 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 
 /**
  * Compares a partner's table with the columns of a run, to find different units and unknown
@@ -168,19 +166,26 @@ public final class SchemaSkew {
     };
   }
 
-  private static long countBeyond(List<Double> knots, double[] numbers) {
+  private static long countBeyond(List<Double> knots, float[] numbers) {
     double margin = BEYOND * (knots.getLast() - knots.getFirst());
-    return Arrays.stream(numbers)
-        .filter(x -> x < knots.getFirst() - margin || x > knots.getLast() + margin)
-        .count();
+    double low = knots.getFirst() - margin;
+    double high = knots.getLast() + margin;
+    long beyond = 0;
+    for (float number : numbers) {
+      beyond += number < low || number > high ? 1 : 0;
+    }
+    return beyond;
   }
 
   /** Returns a column's unscaled numbers, without the cells that a run reads as missing. */
-  public static double[] numbers(Column column, Feature.Number run) {
-    return IntStream.range(0, column.size())
-        .mapToDouble(row -> run.value(column.number(row)))
-        .filter(cell -> !Double.isNaN(cell))
-        .toArray();
+  public static float[] numbers(Column column, Feature.Number run) {
+    float[] cells = column.cells();
+    int count = 0;
+    for (float cell : cells) {
+      cells[count] = cell;
+      count += Float.isNaN(run.value(cell)) ? 0 : 1;
+    }
+    return count == cells.length ? cells : Arrays.copyOf(cells, count);
   }
 
   public static List<Diagnostic> of(Table table, List<Feature> columns) {
@@ -220,7 +225,7 @@ public final class SchemaSkew {
     return warnings.list();
   }
 
-  private static void compare(Feature.Number run, double[] numbers, Notes warnings) {
+  private static void compare(Feature.Number run, float[] numbers, Notes warnings) {
     if (numbers.length == 0) {
       warnings.warnItem(
           "empty-columns",
@@ -233,15 +238,25 @@ public final class SchemaSkew {
       return;
     }
     // The run's statistics exclude outliers, too.
-    double[] usual =
+    Bounds kept =
         numbers.length < RareValueSuppression.MIN_COUNTED
-            ? numbers
-            : Moments.withoutOutliers(numbers, LongStream.range(0, numbers.length).toArray());
-    double mean = Arrays.stream(usual).average().orElseThrow();
-    double square = Arrays.stream(usual).map(x -> x * x).average().orElseThrow();
-    double ratio = Math.sqrt(square) / Math.hypot(run.mean(), run.deviation());
+            ? Bounds.NONE
+            : Bounds.of(numbers).orElseThrow().widened();
+    double sum = 0;
+    double squares = 0;
+    int zeros = 0;
+    for (float number : numbers) {
+      if (kept.contain(number)) {
+        sum += number;
+        squares += (double) number * number;
+        zeros += number == 0 ? 1 : 0;
+      }
+    }
+    int usual = kept.count(numbers);
+    double mean = sum / usual;
+    double ratio = Math.sqrt(squares / usual) / Math.hypot(run.mean(), run.deviation());
     boolean isFar = Math.abs(mean - run.mean()) > FAR * run.deviation();
-    boolean isSparse = Arrays.stream(usual).filter(x -> x != 0).count() < SPARSE * usual.length;
+    boolean isSparse = usual - zeros < SPARSE * usual;
     double factor = isSparse ? OTHER_UNIT * OTHER_UNIT : OTHER_UNIT;
     if (run.isScaled() && !run.declared() && (ratio >= factor || ratio <= 1 / factor || isFar)) {
       warnings.warnItem(
@@ -259,11 +274,11 @@ public final class SchemaSkew {
    * Compares a column with the schema's range and the run's median. The mean would not do: one
    * partner with another unit shifts it, so that all partners would seem wrong.
    */
-  private static void compareWithSchema(Feature.Number run, double[] numbers, Notes warnings) {
+  private static void compareWithSchema(Feature.Number run, float[] numbers, Notes warnings) {
     double low = run.range().getFirst();
     double high = run.range().getLast();
     String unit = run.unit().isEmpty() ? "" : " " + run.unit();
-    long outside = Arrays.stream(numbers).filter(x -> x < (float) low || x > (float) high).count();
+    long outside = numbers.length - new Bounds((float) low, (float) high).count(numbers);
     if (outside > BEYOND * numbers.length) {
       warnings.warnItem(
           "outside-schema-range",
@@ -283,7 +298,8 @@ public final class SchemaSkew {
     }
     List<Double> knots = run.ramps().orElseThrow().knots();
     double median = knots.get(knots.size() / 2);
-    double[] sorted = Arrays.stream(numbers).sorted().toArray();
+    float[] sorted = numbers.clone();
+    Arrays.sort(sorted);
     double own = sorted[sorted.length / 2];
     int tail = sorted.length / 50;
     if (knots.size() >= MIN_KNOTS
@@ -305,7 +321,7 @@ public final class SchemaSkew {
    * Warns about values beyond the outer knots. The encoding clips them, and retraining keeps the
    * knots.
    */
-  private static void compare(String name, List<Double> knots, double[] numbers, Notes warnings) {
+  private static void compare(String name, List<Double> knots, float[] numbers, Notes warnings) {
     long beyond = countBeyond(knots, numbers);
     if (beyond > BEYOND * numbers.length) {
       warnings.warnItem(

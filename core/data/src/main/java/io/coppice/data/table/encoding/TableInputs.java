@@ -45,7 +45,7 @@ public record TableInputs(
     List<Feature> wanted,
     List<Column> columns,
     List<List<int[]>> inputs,
-    List<List<Feature.Input>> encodings,
+    List<NumberInputs> encodings,
     Map<Integer, DoubleUnaryOperator> rounding,
     int[] starts,
     int length)
@@ -74,9 +74,9 @@ public record TableInputs(
               ? Collections.nCopies(samples.length(), inputs(words, column, table))
               : null);
     }
-    List<List<Feature.Input>> encodings =
+    List<NumberInputs> encodings =
         features.stream()
-            .map(f -> f instanceof Feature.Number number ? number.encoding() : null)
+            .map(f -> f instanceof Feature.Number number ? new NumberInputs(number) : null)
             .toList();
     return new TableInputs(
         table, features, columns, inputs, encodings, Map.of(), samples.starts(), samples.length());
@@ -172,7 +172,7 @@ public record TableInputs(
         float[] values = new float[owned.rows().length];
         for (int r = 0; r < values.length; r++) {
           float cell = columns.get(f).number(owned.rows()[r]);
-          values[r] = roundsCells(number) ? cell : encodings.get(f).getFirst().of(cell);
+          values[r] = roundsCells(number) ? cell : encodings.get(f).first(cell);
         }
         IntStream shared = IntStream.range(position + i, position + i + places());
         if (roundsCells(number)) {
@@ -313,25 +313,24 @@ public record TableInputs(
     int to = offset;
     for (int f = 0; f < wanted.size(); f++) {
       Column column = columns.get(f);
-      List<Feature.Input> encoding = encodings.get(f);
-      int count = (encoding == null ? wanted.get(f).inputs() : encoding.size()) * length;
-      Arrays.fill(target, to, to + count, 0);
-      for (int i = 0; i < length; i++) {
-        if (encoding != null) {
-          DoubleUnaryOperator round =
-              rounding.getOrDefault(to - offset + i, DoubleUnaryOperator.identity());
+      NumberInputs encoding = encodings.get(f);
+      if (wanted.get(f) instanceof Feature.Number number) {
+        for (int i = 0; i < length; i++) {
+          float cell = column.number(starts[sample] + i);
+          DoubleUnaryOperator round = rounding.isEmpty() ? null : rounding.get(to - offset + i);
           // Round first, so that the run's missing-value codes cannot single out a person.
-          float cell =
-              ((Feature.Number) wanted.get(f))
-                  .value((float) round.applyAsDouble(column.number(starts[sample] + i)));
-          for (int k = 0; k < encoding.size(); k++) {
-            target[to + k * length + i] = encoding.get(k).of(cell);
-          }
-        } else {
+          cell = number.value(round == null ? cell : (float) round.applyAsDouble(cell));
+          encoding.write(cell, target, to + i, length);
+        }
+        to += encoding.size() * length;
+      } else {
+        int count = wanted.get(f).inputs() * length;
+        Arrays.fill(target, to, to + count, 0);
+        for (int i = 0; i < length; i++) {
           target[to + input(sample, f, i) * length + i] = 1;
         }
+        to += count;
       }
-      to += count;
     }
   }
 }

@@ -4,9 +4,11 @@ import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.Notation;
+import io.coppice.data.table.Column;
 import java.util.ArrayList;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Compares the means of new rows with those of a model's training data. */
@@ -18,7 +20,13 @@ public final class Drift {
   /** The standardised mean difference that counts as drift: Cohen's medium effect. */
   private static final double MEDIUM = 0.5;
 
-  private record Mean(Feature.Number trained, DoubleSummaryStatistics found) {}
+  private record Mean(Feature.Number trained, DoubleSummaryStatistics found) {
+    void add(float value) {
+      if (RowEncoder.fit(trained, value) == RowEncoder.Fit.FINE) {
+        found.accept(value);
+      }
+    }
+  }
 
   private final List<Mean> means = new ArrayList<>();
   private final int window;
@@ -38,10 +46,15 @@ public final class Drift {
   }
 
   public void add(Row row) {
+    means.forEach(mean -> mean.add(row.cell(mean.trained).number()));
+  }
+
+  /** Adds all rows of a table, which has these columns. */
+  void addAll(Map<Feature, Column> columns) {
     for (Mean mean : means) {
-      float value = row.cell(mean.trained).number();
-      if (!Float.isNaN(value) && !RowEncoder.isFar(mean.trained, value)) {
-        mean.found.accept(value);
+      Column column = columns.get(mean.trained);
+      for (int row = 0; row < column.size(); row++) {
+        mean.add(column.number(row));
       }
     }
   }

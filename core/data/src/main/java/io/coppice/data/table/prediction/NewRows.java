@@ -11,14 +11,15 @@ import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.MappingAdvice;
 import io.coppice.data.table.checks.SamplingRate;
 import io.coppice.data.table.prediction.Row.Cell;
+import io.coppice.data.table.prediction.RowEncoder.Fit;
+import io.coppice.data.table.prediction.RowEncoder.Review;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The rows of a table that a model is to predict: what identifies them, and how they differ from
@@ -31,6 +32,12 @@ public final class NewRows {
   private final Map<Feature, Column> read = new LinkedHashMap<>();
   private final RowEncoder encoder;
   private final List<Column> others;
+  private final List<Column> copied;
+  private final Feature[] features;
+  private final Column[] columns;
+
+  /** For each categorical feature, what each of its column's words is to the model. */
+  private final Fit[][] fits;
 
   /**
    * Finds the model's columns in a table.
@@ -48,16 +55,27 @@ public final class NewRows {
         categories.add(read.get(feature));
       }
     }
-    Set<Column> features = new HashSet<>(read.values());
+    Set<Column> used = new HashSet<>(read.values());
     // For windows, also copy categorical features, which may identify the machine.
     others =
         samples.table().allColumns().stream()
             .filter(
                 column ->
-                    !features.contains(column)
-                        || (samples.length() > 1 && categories.contains(column)))
+                    !used.contains(column) || (samples.length() > 1 && categories.contains(column)))
             .toList();
     read.replaceAll((feature, column) -> samples.table().readAs(column, feature));
+    copied = others.stream().filter(Column::hasWords).toList();
+    features = model.columns().toArray(Feature[]::new);
+    columns = Stream.of(features).map(read::get).toArray(Column[]::new);
+    fits = Stream.of(features).map(this::fitsOfWords).toArray(Fit[][]::new);
+  }
+
+  private Fit[] fitsOfWords(Feature feature) {
+    List<String> words =
+        feature instanceof Feature.Category ? read.get(feature).dictionary() : List.of();
+    return words.stream()
+        .map(word -> encoder.fit(feature, new Cell(word, Float.NaN).withoutGaps(feature)))
+        .toArray(Fit[]::new);
   }
 
   /**
@@ -65,15 +83,14 @@ public final class NewRows {
    * because a few rows cannot show which one is the identifier.
    */
   public List<String> titles() {
-    return others.stream().filter(Column::hasWords).map(Column::name).toList();
+    return copied.stream().map(Column::name).toList();
   }
 
   /** The cells under the {@link #titles}, in the last row of a sample. */
   public List<String> cells(int sample) {
-    return others.stream()
-        .filter(Column::hasWords)
-        .map(column -> column.text(samples.lastRow(sample)))
-        .toList();
+    List<String> cells = new ArrayList<>(copied.size());
+    copied.forEach(column -> cells.add(column.text(samples.lastRow(sample))));
+    return cells;
   }
 
   /** The file and line of a sample's last row, such as {@code a.csv:17}. */
@@ -81,41 +98,51 @@ public final class NewRows {
     return samples.table().line(samples.lastRow(sample));
   }
 
-  private Row row(int row) {
-    Map<String, Cell> cells = new HashMap<>();
-    read.forEach(
-        (feature, column) ->
-            cells.put(
-                feature.name(),
-                new Cell(column.hasWords() ? column.text(row) : "", column.number(row))));
-    Table table = samples.table();
-    Row found = new Row(cells, Map.of(), List.of(), new ArrayList<>());
-    if (!table.shortLines().isEmpty() && table.shortLines().contains(table.line(row))) {
-      found.warn("short-row", "has fewer cells than the header");
+  /** The rows of a sample, from the table's row {@code start} on. */
+  private final class Rows implements RowEncoder.Sample {
+    private final int start;
+
+    Rows(int start) {
+      this.start = start;
     }
-    return found;
-  }
 
-  private List<Row> rows(int sample) {
-    return IntStream.rangeClosed(samples.starts()[sample], samples.lastRow(sample))
-        .mapToObj(this::row)
-        .toList();
-  }
-
-  /** Whether all of a sample's features are missing or unusable. */
-  public boolean isEmpty(int sample) {
-    return encoder.missing(rows(sample)) == 1;
-  }
-
-  /** Why the prediction for a sample deserves less trust. */
-  public List<Diagnostic> warnings(int sample) {
-    List<Diagnostic> found = new ArrayList<>(encoder.warnings(rows(sample)));
-    if (model.interval().filter(time -> SamplingRate.differs(samples, sample, time)).isPresent()) {
-      found.add(
-          Diagnostic.warning(
-              SamplingRate.CODE, "has another sampling rate than the training data"));
+    @Override
+    public int rows() {
+      return samples.length();
     }
-    return found;
+
+    @Override
+    public Fit fit(int row, int feature) {
+      Column column = columns[feature];
+      if (!(features[feature] instanceof Feature.Number trained)) {
+        return fits[feature][column.word(start + row)];
+      }
+      float number = column.number(start + row);
+      return Float.isNaN(number) && column.hasWords()
+          ? encoder.fit(trained, new Cell(column.text(start + row), number))
+          : RowEncoder.fit(trained, number);
+    }
+
+    @Override
+    public List<Diagnostic> warnings(int row) {
+      Table table = samples.table();
+      return !table.shortLines().isEmpty() && table.shortLines().contains(table.line(start + row))
+          ? List.of(Diagnostic.warning("short-row", "has fewer cells than the header"))
+          : List.of();
+    }
+  }
+
+  /** What is odd about a sample. */
+  public Review review(int sample) {
+    Review found = encoder.review(new Rows(samples.starts()[sample]));
+    if (model.interval().isEmpty()
+        || !SamplingRate.differs(samples, sample, model.interval().get())) {
+      return found;
+    }
+    List<Diagnostic> warnings = new ArrayList<>(found.warnings());
+    warnings.add(
+        Diagnostic.warning(SamplingRate.CODE, "has another sampling rate than the training data"));
+    return new Review(found.isEmpty(), warnings);
   }
 
   /**
@@ -125,7 +152,7 @@ public final class NewRows {
   public List<Diagnostic> notes() {
     Notes notes = new Notes();
     Drift drift = new Drift(model, samples.length());
-    IntStream.range(0, samples.table().rows()).mapToObj(this::row).forEach(drift::add);
+    drift.addAll(read);
     drift.warning().ifPresent(notes::add);
     List<String> lost =
         others.stream().filter(column -> !column.hasWords()).map(Column::name).toList();

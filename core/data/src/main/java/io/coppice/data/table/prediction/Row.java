@@ -1,11 +1,13 @@
 package io.coppice.data.table.prediction;
 
 import io.coppice.common.Diagnostic;
+import io.coppice.data.DataSpec;
 import io.coppice.data.Feature;
 import io.coppice.data.MissingValues;
 import io.coppice.data.Vocabulary;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * One record to predict, from {@link RowReader}.
@@ -29,6 +31,28 @@ public record Row(
    */
   record Cell(String text, float number) {
     static final Cell MISSING = new Cell("", Float.NaN);
+
+    Cell withoutGaps(Feature column) {
+      boolean isGap =
+          switch (column) {
+            case Feature.Number own -> !Float.isNaN(number) && Float.isNaN(own.value(number));
+            case Feature.Category category ->
+                !category.gaps().isEmpty()
+                    && MissingValues.with(category.gaps()).contain(text)
+                    && !new Vocabulary(category.values()).contains(text);
+          };
+      return isGap ? MISSING : this;
+    }
+  }
+
+  /** The warnings, and one about the absent columns. */
+  List<Diagnostic> allWarnings() {
+    if (absent.isEmpty()) {
+      return warnings;
+    }
+    Diagnostic lacking =
+        Diagnostic.warning("missing-fields", "has no field " + DataSpec.listed(absent));
+    return Stream.concat(warnings.stream(), Stream.of(lacking)).toList();
   }
 
   void warn(String code, String message) {
@@ -37,16 +61,6 @@ public record Row(
 
   /** The cell of a column. The model's missing-value codes are returned as a missing cell. */
   Cell cell(Feature column) {
-    Cell cell = cells.getOrDefault(column.name(), Cell.MISSING);
-    boolean isGap =
-        switch (column) {
-          case Feature.Number number ->
-              !Float.isNaN(cell.number()) && Float.isNaN(number.value(cell.number()));
-          case Feature.Category category ->
-              !category.gaps().isEmpty()
-                  && MissingValues.with(category.gaps()).contain(cell.text())
-                  && !new Vocabulary(category.values()).contains(cell.text());
-        };
-    return isGap ? Cell.MISSING : cell;
+    return cells.getOrDefault(column.name(), Cell.MISSING).withoutGaps(column);
   }
 }

@@ -6,15 +6,13 @@ import io.coppice.data.Feature;
 import io.coppice.data.MissingValues;
 import io.coppice.data.PiecewiseLinearEncoding;
 import io.coppice.data.Vocabulary;
+import io.coppice.data.table.encoding.NumberInputs;
 import io.coppice.data.table.encoding.TableInputs;
 import io.coppice.data.table.prediction.Row.Cell;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
 
 /**
  * Preprocesses one sample of a table for a model, and finds what is odd about it. A sample is one
@@ -25,10 +23,39 @@ public final class RowEncoder {
   /** A value is an outlier beyond this many standard deviations from the training mean. */
   private static final double FAR = 6;
 
+  /** What a cell is to the model. */
+  enum Fit {
+    FINE,
+    MISSING,
+    NO_NUMBER,
+    FAR,
+    UNKNOWN_CATEGORY
+  }
+
+  /** The rows of one sample, wherever they are stored. Features are counted as in the model. */
+  interface Sample {
+    int rows();
+
+    Fit fit(int row, int feature);
+
+    /** Why a row as a whole may have been misread. */
+    List<Diagnostic> warnings(int row);
+  }
+
+  /**
+   * What is odd about a sample.
+   *
+   * @param isEmpty whether all its features are missing or unusable
+   * @param warnings why its prediction deserves less trust, such as {@code age is not a number}
+   */
+  public record Review(boolean isEmpty, List<Diagnostic> warnings) {
+    private static final Review PLAIN = new Review(false, List.of());
+  }
+
   private final DataSpec model;
   private final int width;
   private final Map<String, Vocabulary> categories = new HashMap<>();
-  private final Map<String, List<Feature.Input>> encodings = new HashMap<>();
+  private final Map<String, NumberInputs> encodings = new HashMap<>();
 
   public RowEncoder(DataSpec model) {
     this.model = model;
@@ -36,7 +63,7 @@ public final class RowEncoder {
     for (Feature feature : model.columns()) {
       switch (feature) {
         case Feature.Category own -> categories.put(own.name(), new Vocabulary(own.values()));
-        case Feature.Number own -> encodings.put(own.name(), own.encoding());
+        case Feature.Number own -> encodings.put(own.name(), new NumberInputs(own));
       }
     }
   }
@@ -54,9 +81,9 @@ public final class RowEncoder {
           inputs[(at + (known < 0 ? category.values().size() : known)) * length + i] = 1;
           at += category.inputs();
         } else {
-          for (Feature.Input input : encodings.get(feature.name())) {
-            inputs[at++ * length + i] = input.of(cell.number());
-          }
+          NumberInputs encoding = encodings.get(feature.name());
+          encoding.write(cell.number(), inputs, at * length + i, length);
+          at += encoding.size();
         }
       }
     }
@@ -66,61 +93,84 @@ public final class RowEncoder {
     return inputs;
   }
 
-  /** The share of a sample's feature cells that are missing or unusable, in [0, 1]. */
-  public double missing(List<Row> rows) {
+  public Review review(List<Row> rows) {
+    return review(
+        new Sample() {
+          @Override
+          public int rows() {
+            return rows.size();
+          }
+
+          @Override
+          public Fit fit(int row, int feature) {
+            Feature column = model.columns().get(feature);
+            return RowEncoder.this.fit(column, rows.get(row).cell(column));
+          }
+
+          @Override
+          public List<Diagnostic> warnings(int row) {
+            return rows.get(row).allWarnings();
+          }
+        });
+  }
+
+  Review review(Sample sample) {
+    int features = model.columns().size();
     int missing = 0;
-    for (Row row : rows) {
-      for (Feature feature : model.columns()) {
-        Cell cell = row.cell(feature);
-        boolean isNumber = feature instanceof Feature.Number;
-        missing += (isNumber ? Float.isNaN(cell.number()) : cell.text().isEmpty()) ? 1 : 0;
+    List<Diagnostic> warnings = new ArrayList<>();
+    for (int row = 0; row < sample.rows(); row++) {
+      warnings.addAll(sample.warnings(row));
+      for (int f = 0; f < features; f++) {
+        Fit fit = sample.fit(row, f);
+        missing += fit == Fit.MISSING || fit == Fit.NO_NUMBER ? 1 : 0;
+        if (fit != Fit.FINE && fit != Fit.MISSING) {
+          warnings.add(warning(fit, model.columns().get(f).name()));
+        }
       }
     }
-    return (double) missing / model.columns().size() / rows.size();
+    if (2L * missing > (long) features * sample.rows()) {
+      warnings.addFirst(Diagnostic.warning("mostly-missing", "most values are missing"));
+    }
+    return warnings.isEmpty()
+        ? Review.PLAIN
+        : new Review(missing == features * sample.rows(), warnings.stream().distinct().toList());
   }
 
-  /** Why the prediction deserves less trust, such as {@code age is not a number}. */
-  public List<Diagnostic> warnings(List<Row> rows) {
-    Set<Diagnostic> warnings = new LinkedHashSet<>();
-    if (missing(rows) > 0.5) {
-      warnings.add(Diagnostic.warning("mostly-missing", "most values are missing"));
-    }
-    for (Row row : rows) {
-      warnings.addAll(row.warnings());
-      if (!row.absent().isEmpty()) {
-        warnings.add(
-            Diagnostic.warning("missing-fields", "has no field " + DataSpec.listed(row.absent())));
-      }
-      for (Feature feature : model.columns()) {
-        check(feature, row.cell(feature)).ifPresent(warnings::add);
-      }
-    }
-    return new ArrayList<>(warnings);
-  }
-
-  private Optional<Diagnostic> check(Feature feature, Cell cell) {
-    boolean isText = !cell.text().isEmpty();
-    return switch (feature) {
-      case Feature.Number _
-          when Float.isNaN(cell.number()) && isText && !MissingValues.isNoNumber(cell.text()) ->
-          Optional.of(Diagnostic.warning("not-a-number", feature.name() + " is not a number"));
-      case Feature.Number number when isFar(number, cell.number()) ->
-          Optional.of(
-              Diagnostic.warning(
-                  "far-from-training", feature.name() + " is far from the training data"));
-      case Feature.Category _
-          when isText && !categories.get(feature.name()).contains(cell.text()) ->
-          Optional.of(
-              Diagnostic.warning("unknown-category", feature.name() + " has an unknown category"));
-      default -> Optional.empty();
+  private static Diagnostic warning(Fit fit, String column) {
+    return switch (fit) {
+      case NO_NUMBER -> Diagnostic.warning("not-a-number", column + " is not a number");
+      case FAR ->
+          Diagnostic.warning("far-from-training", column + " is far from the training data");
+      default -> Diagnostic.warning("unknown-category", column + " has an unknown category");
     };
+  }
+
+  /** Judges a cell that is {@linkplain Cell#withoutGaps no code for a missing value}. */
+  Fit fit(Feature feature, Cell cell) {
+    if (feature instanceof Feature.Number number && !Float.isNaN(cell.number())) {
+      return fit(number, cell.number());
+    }
+    if (cell.text().isEmpty()) {
+      return Fit.MISSING;
+    }
+    if (feature instanceof Feature.Number) {
+      return MissingValues.isNoNumber(cell.text()) ? Fit.MISSING : Fit.NO_NUMBER;
+    }
+    return categories.get(feature.name()).contains(cell.text()) ? Fit.FINE : Fit.UNKNOWN_CATEGORY;
+  }
+
+  /** Judges a number, which may be a code for a missing value. */
+  static Fit fit(Feature.Number feature, float number) {
+    return Float.isNaN(feature.value(number))
+        ? Fit.MISSING
+        : isFar(feature, number) ? Fit.FAR : Fit.FINE;
   }
 
   /**
    * Whether a value is an outlier. One within the encoding's outer bin edges is not, which allows
    * for long tails.
    */
-  static boolean isFar(Feature.Number trained, double value) {
+  private static boolean isFar(Feature.Number trained, double value) {
     return (trained.isScaled() || trained.ramps().isPresent())
         && Math.abs(value - trained.mean()) > FAR * trained.deviation()
         && trained

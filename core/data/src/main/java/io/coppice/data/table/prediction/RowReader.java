@@ -9,6 +9,7 @@ import io.coppice.data.table.ChangeLog;
 import io.coppice.data.table.Column;
 import io.coppice.data.table.LabelColumn;
 import io.coppice.data.table.Table;
+import io.coppice.data.table.TableBuilder;
 import io.coppice.data.table.TableOptions;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.MappingAdvice;
@@ -188,11 +189,12 @@ public final class RowReader {
    * @param fields the fields of a record in which {@link #read} found a column missing
    */
   public String advice(String source, Map<String, ?> fields) {
-    Table table = new Table(options, false);
+    TableBuilder row = new TableBuilder(options, false);
     List<String> titles = List.copyOf(fields.keySet());
     try {
-      table.begin(Path.of(source), source + ":", titles);
-      table.addRow(1, c -> fields.get(titles.get(c)));
+      row.begin(Path.of(source), source + ":", titles);
+      row.addRow(1, c -> fields.get(titles.get(c)));
+      Table table = row.build();
       options.mapping().applyTo(table);
       TableSamples sample =
           new EncodableSamples(table, LabelColumn.NONE, Optional.empty(), new int[1], 1);

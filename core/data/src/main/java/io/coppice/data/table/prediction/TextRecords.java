@@ -8,9 +8,9 @@ import de.siegmar.fastcsv.reader.CsvParseException;
 import de.siegmar.fastcsv.reader.CsvReader;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.table.reading.ConnectEnvelope;
+import io.coppice.data.table.reading.CsvLines;
 import io.coppice.data.table.reading.JsonRows;
-import io.coppice.data.table.reading.Lines;
-import io.coppice.data.table.reading.TableLimits;
+import io.coppice.data.table.reading.Line;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -146,7 +146,7 @@ public final class TextRecords {
       header = cells; // concatenated files may order their columns differently
       return Optional.empty();
     }
-    if (new Lines.Line(0, cells).width() > header.size()) {
+    if (Line.of(0, cells).width() > header.size()) {
       throw new DataFormatException(
           "has %d cells, but there are %d columns", cells.size(), header.size());
     }
@@ -180,14 +180,13 @@ public final class TextRecords {
 
   @SuppressWarnings("removal") // FastCSV has no other way to accept text after a closing quote
   private static List<String> cells(String line, char separator) {
-    try (Stream<List<String>> records =
+    try (Stream<Line> records =
         CsvReader.builder()
             .fieldSeparator(separator)
             .allowExtraCharsAfterClosingQuote(true)
-            .build(TableLimits.csv(), line)
-            .stream()
-            .map(record -> record.getFields())) {
-      return new Lines.Line(0, records.findFirst().orElse(List.of())).plainCells();
+            .build(new CsvLines(""), line)
+            .stream()) {
+      return records.findFirst().map(Line::plainCells).orElse(List.of());
     } catch (CsvParseException e) {
       throw new DataFormatException(e, "is not valid CSV");
     }

@@ -3,17 +3,15 @@ package io.coppice.data.table.reading;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.table.FileFormat;
 import io.coppice.data.table.FileFormat.Quirk;
-import io.coppice.data.table.Table;
-import io.coppice.data.table.reading.Lines.Line;
+import io.coppice.data.table.TableBuilder;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -29,16 +27,16 @@ record AgreedLayout(FileFormat format) {
 
   /**
    * The layout of an export; empty if its header has none of the stored column names. Broken rows
-   * are reported to the table.
+   * are reported to the table while it is read.
    */
-  Optional<TableLayout> layout(Lines source, Table table) throws IOException {
+  Optional<TableLayout> layout(Lines source, TableBuilder table) throws IOException {
     try (Stream<Line> all = source.read()) {
       Iterator<Line> lines =
           all.skip(format.hasHeader() ? format.headerAt() : format.dataAt()).iterator();
       Line head =
-          format.hasHeader() && lines.hasNext() ? lines.next() : new Line(0, format.titles());
+          format.hasHeader() && lines.hasNext() ? lines.next() : Line.of(0, format.titles());
       TableLimits.checkWidth(source.file(), head.width());
-      if (head.cells().equals(TextFile.OVERLONG)) {
+      if (head.hasCellsOf(TextFile.OVERLONG)) {
         throw new DataFormatException(
             "%s:%d has %s.", source.file(), head.number(), TableLimits.TOO_LONG);
       }
@@ -52,51 +50,54 @@ record AgreedLayout(FileFormat format) {
         return Optional.empty();
       }
       int skipped = format.hasHeader() ? format.headerAt() + 1 : format.dataAt();
-      Set<Long> noRows = new HashSet<>();
-      long at = skipped;
-      for (; lines.hasNext(); at++) {
-        Line line = lines.next();
-        boolean isNoData = at < format.dataAt() || line.cells().equals(head.cells());
-        Optional<String> fault =
-            isNoData || line.width() == 0 ? Optional.empty() : fault(line, header.size());
-        String place = source.file().getFileName() + ":" + line.number();
-        if (fault.isPresent()) {
-          table.brokenRows().add(place + " has " + fault.get());
-        } else if (newQuirks(line, 0).anyMatch(Quirk.LINE_BREAK::equals)) {
-          table
-              .notes()
-              .warnItem(
-                  "multi-line-cells",
-                  "Quotation marks join several lines into one row, so check that they are meant: %s.",
-                  place);
-        }
-        if (isNoData || fault.isPresent()) {
-          noRows.add(line.number());
-        }
-      }
+      long[] at = {skipped};
+      Predicate<Line> isNoRow =
+          line ->
+              isNoRow(
+                  line,
+                  at[0]++ < format.dataAt() || line.hasCellsOf(head),
+                  header.size(),
+                  source.file(),
+                  table);
       List<String> own = header.stream().map(title -> units.getOrDefault(title, "")).toList();
-      return Optional.of(
-          new TableLayout(source, format, header, own, skipped, at, noRows, Optional.empty()));
+      return Optional.of(new TableLayout(format, header, own, skipped, isNoRow, Optional.empty()));
     }
+  }
+
+  private boolean isNoRow(Line line, boolean isHeader, int width, Path file, TableBuilder table) {
+    Optional<String> fault = isHeader || line.width() == 0 ? Optional.empty() : fault(line, width);
+    if (fault.isPresent()) {
+      table.noteBrokenRow(file.getFileName() + ":" + line.number() + " has " + fault.get());
+    } else if (line.quirks(0).contains(Quirk.LINE_BREAK) && isNew(Quirk.LINE_BREAK)) {
+      table
+          .notes()
+          .warnItem(
+              "multi-line-cells",
+              "Quotation marks join several lines into one row, so check that they are meant: %s.",
+              file.getFileName() + ":" + line.number());
+    }
+    return isHeader || fault.isPresent();
   }
 
   private Optional<String> fault(Line line, int width) {
-    if (line.cells().equals(TextFile.UNCLOSED)) {
+    if (line.hasCellsOf(TextFile.UNCLOSED)) {
       return Optional.of("a quotation mark that is not closed");
     }
-    if (line.cells().equals(TextFile.OVERLONG)) {
+    if (line.hasCellsOf(TextFile.OVERLONG)) {
       return Optional.of(TableLimits.TOO_LONG);
     }
-    return line.width() > width
-        ? Optional.of("too many cells")
-        : newQuirks(line, width)
-            .filter(quirk -> quirk != Quirk.LINE_BREAK)
-            .map(Quirk::text)
-            .findFirst();
+    if (line.width() > width) {
+      return Optional.of("too many cells");
+    }
+    for (Quirk quirk : line.quirks(width)) {
+      if (quirk != Quirk.LINE_BREAK && isNew(quirk)) {
+        return Optional.of(quirk.text());
+      }
+    }
+    return Optional.empty();
   }
 
-  private Stream<Quirk> newQuirks(Line line, int width) {
-    return Quirk.of(line.cells(), width).stream()
-        .filter(quirk -> format.hasText() && !format.quirks().contains(quirk));
+  private boolean isNew(Quirk quirk) {
+    return format.hasText() && !format.quirks().contains(quirk);
   }
 }

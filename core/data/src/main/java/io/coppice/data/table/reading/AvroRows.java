@@ -4,7 +4,7 @@ import io.coppice.common.Buffers;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.HeapGuard;
 import io.coppice.data.DataFiles;
-import io.coppice.data.table.Table;
+import io.coppice.data.table.TableBuilder;
 import java.io.EOFException;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -102,7 +102,7 @@ public final class AvroRows {
   }
 
   /** Adds the records of a container file to a table. */
-  static void read(Path file, List<String> columns, Table table) {
+  static void read(Path file, List<String> columns, TableBuilder table) {
     table.begin(file, file + ": row ", columns);
     long[] number = {0};
     forEach(
@@ -115,6 +115,7 @@ public final class AvroRows {
             table.addRow(number[0], cells);
           }
         });
+    table.end();
   }
 
   private static void forEach(

@@ -73,6 +73,10 @@ final class CsvRecords {
   }
 
   static boolean hasOddQuotes(String text) {
-    return text.indexOf('"') >= 0 && text.chars().filter(c -> c == '"').count() % 2 == 1;
+    boolean isOdd = false;
+    for (int at = text.indexOf('"'); at >= 0; at = text.indexOf('"', at + 1)) {
+      isOdd = !isOdd;
+    }
+    return isOdd;
   }
 }

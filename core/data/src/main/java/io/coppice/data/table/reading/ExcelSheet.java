@@ -4,7 +4,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Notes;
-import io.coppice.data.table.Table;
+import io.coppice.data.table.TableBuilder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -35,7 +35,7 @@ record ExcelSheet(Path file, String name, ExcelCells texts) implements Lines {
   }
 
   /** The first sheet with a table. */
-  static ExcelSheet first(Path file, Table table) throws IOException {
+  static ExcelSheet first(Path file, TableBuilder table) throws IOException {
     PackedLimits.checkExcel(file);
     Notes notes = table.notes();
     try (ReadableWorkbook book = open(file)) {
@@ -94,6 +94,6 @@ record ExcelSheet(Path file, String name, ExcelCells texts) implements Lines {
     }
     Stream<Optional<Cell>> cells =
         IntStream.range(0, row.getCellCount()).mapToObj(row::getOptionalCell);
-    return new Line(row.getRowNum(), cells.map(cell -> cell.map(texts::text).orElse("")).toList());
+    return Line.of(row.getRowNum(), cells.map(cell -> cell.map(texts::text).orElse("")).toList());
   }
 }

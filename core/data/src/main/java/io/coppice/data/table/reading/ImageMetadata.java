@@ -36,8 +36,7 @@ public final class ImageMetadata {
             .map(cell -> known.containsKey(cell) ? name.apply(known.get(cell)) : "")
             .toList();
     Arrays.stream(table.allRows()).forEach(row -> rows.putIfAbsent(names.get(row), row));
-    table.remove(files);
-    this.table = table;
+    this.table = table.withImages(files, List.of());
     this.paths = NamedPeople.inPaths(names.stream());
   }
 

@@ -22,8 +22,8 @@ public final class ImageTable {
   private ImageTable() {}
 
   /** Finds the images of a table in folders beside it, if one of its columns names them. */
-  public static void find(Table table, Map<String, Path> known) {
-    fileNames(table, known).ifPresent(column -> attach(table, column, known));
+  public static Table find(Table table, Map<String, Path> known) {
+    return fileNames(table, known).map(column -> attach(table, column, known)).orElse(table);
   }
 
   static Optional<Column> fileNames(Table table, Map<String, Path> known) {
@@ -32,12 +32,13 @@ public final class ImageTable {
         .findFirst();
   }
 
-  private static void attach(Table table, Column names, Map<String, Path> known) {
+  private static Table attach(Table table, Column names, Map<String, Path> known) {
     List<String> missing = new ArrayList<>();
+    List<ImageFile> images = new ArrayList<>();
     for (int row = 0; row < table.rows(); row++) {
       String name = names.text(row);
       Path file = known.get(name);
-      table.images().add(file == null ? null : ImageFile.at(file, name));
+      images.add(file == null ? null : ImageFile.at(file, name));
       if (file == null) {
         missing.add(name);
       }
@@ -52,7 +53,7 @@ public final class ImageTable {
             missing.size(),
             table.rows(),
             DataSpec.listed(missing));
-    table.remove(names);
+    return table.withImages(names, images);
   }
 
   /** The images with their classes, as far as these are known. */

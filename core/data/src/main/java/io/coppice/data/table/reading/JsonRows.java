@@ -12,7 +12,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
 import io.coppice.data.GuardedInput;
-import io.coppice.data.table.Table;
+import io.coppice.data.table.TableBuilder;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.LineNumberReader;
@@ -61,14 +61,14 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
    *
    * @param isAlone whether this is the table's only file. If so, a single nested object is refused
    */
-  static Set<String> keysIn(Path file, boolean isAlone, Runnable onTombstone, Table table)
+  static Set<String> keysIn(Path file, boolean isAlone, Runnable onTombstone, TableBuilder table)
       throws IOException {
     Set<String> keys = new LinkedHashSet<>();
     boolean skipsBroken = table.options().agreed().isPresent();
     int count = 0;
     boolean hasGroups = false;
     try (Stream<ObjectNode> rows =
-        rows(values(file, skipsBroken, table.brokenRows()::add), file, onTombstone)) {
+        rows(values(file, skipsBroken, table::noteBrokenRow), file, onTombstone)) {
       for (ObjectNode row : (Iterable<ObjectNode>) rows::iterator) {
         count++;
         hasGroups |= row.valueStream().map(JsonRows::plain).anyMatch(JsonNode::isContainerNode);
@@ -231,7 +231,7 @@ public record JsonRows(Path file, List<String> keys, boolean skipsBroken) implem
     int[] number = {0};
     Stream<ObjectNode> rows = rows(values(file, skipsBroken, _ -> {}), file, () -> {});
     return Stream.concat(
-            Stream.of(new Line(0, keys)), rows.map(row -> new Line(++number[0], cells(row))))
+            Stream.of(Line.of(0, keys)), rows.map(row -> Line.of(++number[0], cells(row))))
         .onClose(rows::close);
   }
 

@@ -14,9 +14,10 @@ import dev.hardwood.schema.SchemaNode.GroupNode;
 import dev.hardwood.schema.SchemaNode.PrimitiveNode;
 import io.coppice.common.Failures;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.WorkStep;
 import io.coppice.data.image.ImageFile;
 import io.coppice.data.table.Corrections;
-import io.coppice.data.table.Table;
+import io.coppice.data.table.TableBuilder;
 import io.coppice.data.table.TableOptions;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -73,7 +74,7 @@ final class ParquetReader {
      *
      * @throws DataFormatException if there are more or fewer than in other rows
      */
-    void addTo(List<Object> row, RowReader rows, String place, Cells cells) {
+    void addTo(List<Object> row, RowReader rows, int number, Cells cells) {
       int before = row.size();
       Object value = position < 0 ? null : rows.getValue(position);
       if (value == null) {
@@ -84,13 +85,13 @@ final class ParquetReader {
       int count = row.size() - before;
       if (count != names.size()) {
         throw new DataFormatException(
-            "%s: %s has %d values, but earlier rows have %d; if no run needs it, add 'ignore: [%s]' to %s.",
-            place, node.name(), count, names.size(), node.name(), TableOptions.FILE);
+            "%s: row %s: %s has %d values, but earlier rows have %d; if no run needs it, add 'ignore: [%s]' to %s.",
+            cells.file, number, node.name(), count, names.size(), node.name(), TableOptions.FILE);
       }
-      if (value instanceof Number number
-          && number.longValue() >= 0
-          && number.longValue() < classes.size()) {
-        row.set(before, classes.get(number.intValue()));
+      if (value instanceof Number index
+          && index.longValue() >= 0
+          && index.longValue() < classes.size()) {
+        row.set(before, classes.get(index.intValue()));
       }
     }
   }
@@ -155,7 +156,7 @@ final class ParquetReader {
    *
    * @throws DataFormatException naming file, row and column of what is wrong
    */
-  static void read(Path file, Table table) {
+  static void read(Path file, TableBuilder table) {
     try (ParquetFileReader reader = ParquetFileReader.open(InputFile.of(file))) {
       PackedLimits.checkParquet(file, reader, table.options().ignore());
       long claimed = reader.getFileMetaData().numRows();
@@ -244,10 +245,10 @@ final class ParquetReader {
 
   /** Describes a column, with any class names from the Hugging Face metadata. */
   private static Source source(
-      SchemaNode node, int position, Object sample, JsonNode features, Table table) {
+      SchemaNode node, int position, Object sample, JsonNode features, TableBuilder table) {
     JsonNode feature = features.path(node.name());
     if (feature.path("_type").asText().equals("ClassLabel")) {
-      table.mark(node.name());
+      table.markAsLabel(node.name());
     }
     return new Source(
         node,
@@ -283,7 +284,7 @@ final class ParquetReader {
       long most,
       Optional<String> image,
       List<Source> sources,
-      Table table)
+      TableBuilder table)
       throws IOException {
     List<String> names = sources.stream().flatMap(source -> source.names.stream()).toList();
     PackedLimits.checkColumns(file, names.size());
@@ -291,23 +292,29 @@ final class ParquetReader {
     table.begin(file, file + ": row ", names);
     List<Object> cells = new ArrayList<>();
     int row = 1;
-    for (; row <= most && rows.hasNext(); row++) {
-      rows.next();
-      cells.clear();
-      String place = file + ": row " + row;
-      for (Source source : sources) {
-        source.addTo(cells, rows, place, converter);
-      }
-      if (table.skipsDeleted(cells::get)) {
-        continue;
-      }
-      if (image.isPresent()) {
-        byte[] bytes = bytes(rows.getValue(image.get()));
+    table.expect(most);
+    try (WorkStep step = new WorkStep("reading " + file.getFileName(), most)) {
+      for (; row <= most && rows.hasNext(); row++) {
+        step.advance();
+        rows.next();
+        cells.clear();
 
-        table.images().add(new ImageFile(place, () -> new ByteArrayInputStream(bytes)));
+        for (Source source : sources) {
+          source.addTo(cells, rows, row, converter);
+        }
+        if (table.skipsDeleted(cells::get)) {
+          continue;
+        }
+        if (image.isPresent()) {
+          byte[] bytes = bytes(rows.getValue(image.get()));
+
+          table.addImage(
+              new ImageFile(file + ": row " + row, () -> new ByteArrayInputStream(bytes)));
+        }
+        table.addRow(row, cells::get);
       }
-      table.addRow(row, cells::get);
     }
+    table.end();
     return row - 1;
   }
 

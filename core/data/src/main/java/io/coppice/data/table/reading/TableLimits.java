@@ -2,7 +2,6 @@ package io.coppice.data.table.reading;
 
 import static io.coppice.common.Preconditions.format;
 
-import de.siegmar.fastcsv.reader.CsvRecordHandler;
 import io.coppice.common.user.DataFormatException;
 import java.nio.file.Path;
 
@@ -19,13 +18,9 @@ public final class TableLimits {
 
   static final String TOO_LONG = format("more than the limit of %,d characters", MAX_ROW_CHARS);
 
-  private TableLimits() {}
+  static final String UNCLOSED = TOO_LONG + "; is a quotation mark not closed?";
 
-  /** Applies the limits in a CSV parser. Each parser needs its own. */
-  public static CsvRecordHandler csv() {
-    return CsvRecordHandler.of(
-        row -> row.maxFields(MAX_COLUMNS).maxFieldSize(MAX_ROW_CHARS).maxRecordSize(MAX_ROW_CHARS));
-  }
+  private TableLimits() {}
 
   static void checkWidth(Path file, int columns) {
     if (columns > MAX_COLUMNS) {

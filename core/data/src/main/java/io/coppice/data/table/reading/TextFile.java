@@ -3,7 +3,6 @@ package io.coppice.data.table.reading;
 import de.siegmar.fastcsv.reader.CsvParseException;
 import de.siegmar.fastcsv.reader.CsvReader;
 import de.siegmar.fastcsv.reader.CsvReader.CsvReaderBuilder;
-import de.siegmar.fastcsv.reader.CsvRecord;
 import de.siegmar.fastcsv.reader.FieldMismatchStrategy;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataFiles;
@@ -19,7 +18,6 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -35,8 +33,8 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
 
   static final char BLANK = ' ';
 
-  static final List<String> UNCLOSED = List.of("\"\n");
-  static final List<String> OVERLONG = List.of("\"\n\n");
+  static final Line UNCLOSED = Line.of(0, List.of("\"\n"));
+  static final Line OVERLONG = Line.of(0, List.of("\"\n\n"));
 
   private static final Charset WINDOWS = Charset.forName("windows-1252");
 
@@ -144,35 +142,56 @@ record TextFile(Path path, Charset charset, boolean isGuessed) {
               .extraFieldStrategy(FieldMismatchStrategy.IGNORE)
               .missingFieldStrategy(FieldMismatchStrategy.IGNORE)
               .allowExtraCharsAfterClosingQuote(true);
-      // In this form, split needs no regular expression.
-      String quoted = (Character.isLetterOrDigit(mark) ? "" : "\\") + mark;
+
       Reader text = mark == BLANK ? new SingleBlanks(text()) : text();
       Stream<Line> lines =
           isStrict
               ? CsvRecords.of(new BufferedReader(new CutLines(text)).lines(), mark)
-                  .map(record -> new Line(record.line(), cells(record.content(), quoted, parser)))
-              : parser.build(TableLimits.csv(), text).stream()
-                  .map(record -> new Line(record.getStartingLineNumber(), record.getFields()));
+                  .map(record -> line(record, parser))
+              : parser.build(new CsvLines(file.toString()), text).stream();
       return lines.onClose(() -> Lines.close(text));
     }
 
-    private static List<String> cells(String record, String quoted, CsvReaderBuilder parser) {
-      if (record.length() > TableLimits.MAX_ROW_CHARS) {
-        return OVERLONG;
+    private Line line(CsvRecords.Text record, CsvReaderBuilder parser) {
+      String text = record.content();
+      if (text.length() > TableLimits.MAX_ROW_CHARS) {
+        return OVERLONG.at(record.line());
       }
-      if (record.indexOf('"') < 0) { // a parser for each line would take most of the time
-        return Arrays.asList(record.split(quoted, TableLimits.MAX_COLUMNS + 1));
+      if (text.indexOf('"') < 0) { // a parser for each line would take most of the time
+        return Line.split(record.line(), text, separator.charAt(0));
       }
       try {
-        List<String> cells =
-            parser.build(TableLimits.csv(), record + "\n").stream()
-                .map(CsvRecord::getFields)
+        Line line =
+            parser.build(new CsvLines(""), text + "\n").stream()
                 .findFirst()
-                .orElse(List.of(""));
-        return !record.contains("\n") && cells.getLast().endsWith("\n") ? UNCLOSED : cells;
+                .orElseGet(() -> Line.of(0, List.of("")));
+        boolean isOpen = !text.contains("\n") && line.endsWithBreak();
+        return (isOpen ? UNCLOSED : line).at(record.line());
       } catch (CsvParseException e) { // only the limit of columns is left
-        return Collections.nCopies(TableLimits.MAX_COLUMNS + 1, "?");
+        return Line.of(record.line(), Collections.nCopies(TableLimits.MAX_COLUMNS + 1, "?"));
       }
+    }
+
+    /** Counts the line breaks outside quotation marks, except those after an empty line. */
+    @Override
+    public long count() throws IOException {
+      long lines = 1;
+      boolean isQuoted = false;
+      int length = 0;
+      byte[] bytes = new byte[BUFFER];
+      try (InputStream in = DataFiles.open(file)) {
+        for (int count = in.read(bytes); count >= 0; length += count, count = in.read(bytes)) {
+          for (int i = 0; i < count; i++) {
+            if (bytes[i] == '"') {
+              isQuoted = !isQuoted;
+            } else if (bytes[i] == '\n' && !isQuoted) {
+              lines += length + i > 2 ? 1 : 0;
+              length = -i;
+            }
+          }
+        }
+      }
+      return lines;
     }
 
     private Reader text() throws IOException {

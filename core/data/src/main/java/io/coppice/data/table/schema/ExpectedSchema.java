@@ -5,6 +5,8 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.Labels;
+import io.coppice.data.PeopleCounter;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.AgreedSchema;
@@ -21,7 +23,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 
@@ -73,7 +74,9 @@ public final class ExpectedSchema {
     this.table = samples.map(TableSamples::table);
     this.label = table.flatMap(rows -> LabelColumn.byTitle(rows, Optional.empty()));
     long[] sources = data.sources();
-    this.classes = table.isPresent() ? List.of() : frequent(data::className, sources);
+    PeopleCounter counter = new PeopleCounter(sources.length, i -> sources[i]);
+    long people = IntStream.range(0, sources.length).filter(i -> sources[i] == i).count();
+    this.classes = table.isPresent() ? List.of() : frequent(counter.count(data::className), people);
     for (Column column : table.map(Table::columns).orElse(List.of())) {
       TableSamples rows = samples.orElseThrow();
       boolean isUnread =
@@ -90,10 +93,12 @@ public final class ExpectedSchema {
         words.put(
             column,
             frequent(
-                i -> LabelColumn.name(rows.table(), column, row.applyAsInt(i), false), sources));
+                counter.count(
+                    i -> LabelColumn.name(rows.table(), column, row.applyAsInt(i), false)),
+                people));
       } else if (column.hasWords()
           && (kind == ExpectedKind.WORDS || (kind == ExpectedKind.CODES && label.isEmpty()))) {
-        words.put(column, frequent(i -> column.text(row.applyAsInt(i)), sources));
+        words.put(column, frequent(counter.count(i -> column.text(row.applyAsInt(i))), people));
       }
     }
   }
@@ -106,14 +111,8 @@ public final class ExpectedSchema {
    * The values that at least five people have, and whose share reaches {@link
    * DataSpec#DEFAULT_LEFT_OUT}.
    */
-  private static List<String> frequent(IntFunction<String> names, long[] persons) {
-    Map<String, Integer> counts =
-        RareValueSuppression.countPeople(persons.length, names, i -> persons[i]);
-    double least =
-        Math.max(
-            RareValueSuppression.MIN_PEOPLE,
-            DataSpec.DEFAULT_LEFT_OUT
-                * IntStream.range(0, persons.length).filter(i -> persons[i] == i).count());
+  private static List<String> frequent(Map<String, Integer> counts, long people) {
+    double least = Math.max(RareValueSuppression.MIN_PEOPLE, DataSpec.DEFAULT_LEFT_OUT * people);
     return counts.keySet().stream()
         .filter(name -> !name.isEmpty() && counts.get(name) >= least)
         .sorted(Labels.BY_NUMBER_OR_NAME)
@@ -262,7 +261,7 @@ public final class ExpectedSchema {
    */
   public void checkTitles(DataSpec spec) {
 
-    data.checkColumns(spec);
+    new Preprocessing(spec).checkColumns(data);
     if (samples.isPresent()) {
       spec.columns()
           .forEach(column -> MappingAdvice.require(samples.get(), column, spec.columns()));

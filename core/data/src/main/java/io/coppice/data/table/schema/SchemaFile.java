@@ -8,6 +8,7 @@ import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
 import io.coppice.data.Labels;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Samples;
 import io.coppice.data.Target;
 import io.coppice.data.table.ColumnRole;
@@ -144,7 +145,7 @@ public record SchemaFile(DataSpec spec, Dataset table, TableOptions options) {
         checkSame("ranges", TableOptions::ranges, rows.get());
       }
     }
-    return test.preprocess(spec);
+    return new Preprocessing(spec).apply(test);
   }
 
   private void checkSame(String key, Function<TableOptions, ?> value, Table test) {

@@ -60,6 +60,7 @@ public final class SchemaInference {
   private final DataSpec proposed;
   private final Set<String> ignored;
   private final TableReview review;
+  private final OwnedRows owned;
 
   /**
    * Infers the schema of a table.
@@ -79,6 +80,7 @@ public final class SchemaInference {
     proposed = data.spec();
     ignored = new HashSet<>(proposed.ignored());
     review = new TableReview(samples, data, new Notes());
+    owned = ownedRows(data);
   }
 
   /**
@@ -93,11 +95,12 @@ public final class SchemaInference {
       return proposed;
     }
     List<Feature> columns = new ArrayList<>();
+    OwnedRows owned = ownedRows(data);
     for (Feature feature : proposed.columns()) {
       if (feature instanceof Feature.Number number && !number.declared()) {
         List<Double> range =
             rangeOrSpread(
-                data, samples.table().column(number.name()), number.mean(), number.deviation());
+                owned, samples.table().column(number.name()), number.mean(), number.deviation());
         columns.add(
             Feature.Number.ofRange(number.name(), range.getFirst(), range.getLast())
                 .describedAs(number));
@@ -112,14 +115,14 @@ public final class SchemaInference {
     Target target = proposed.target().get();
     List<Double> range =
         rangeOrSpread(
-            data, samples.classes().column().orElseThrow(), target.mean(), target.deviation());
+            owned, samples.classes().column().orElseThrow(), target.mean(), target.deviation());
     return schema.predicting(Target.ofRange(range.getFirst(), range.getLast()).in(target.unit()));
   }
 
   /** The guessed range, or the mean ± 3 standard deviations if the rows are too few for one. */
   private static List<Double> rangeOrSpread(
-      Dataset data, Column column, double mean, double deviation) {
-    List<BigDecimal> guessed = range(data, column);
+      OwnedRows owned, Column column, double mean, double deviation) {
+    List<BigDecimal> guessed = range(owned, column);
     return guessed.isEmpty()
         ? List.of(mean - 3 * deviation, mean + 3 * deviation)
         : guessed.stream().map(BigDecimal::doubleValue).toList();
@@ -182,7 +185,7 @@ public final class SchemaInference {
     Kind kind = kind(column);
     List<String> items =
         kind == Kind.NUMBER
-            ? range(data, column).stream().map(Notation::plain).toList()
+            ? range(owned, column).stream().map(Notation::plain).toList()
             : kind == Kind.CATEGORY
                 ? frequent(column).stream().map(SchemaInference::quoted).toList()
                 : List.of();
@@ -272,23 +275,25 @@ public final class SchemaInference {
         && changes < 1.1 * column.different();
   }
 
-  /**
-   * A range for a column that reveals no individual: its {@link Bounds}, widened for other sites,
-   * and rounded outwards.
-   */
-  private static List<BigDecimal> range(Dataset data, Column column) {
+  /** The rows from which ranges are guessed. */
+  private static OwnedRows ownedRows(Dataset data) {
     TableSamples samples = TableSamples.of(data).orElseThrow();
     // The five highest and five lowest of fewer than ten machines overlap, so windows count then.
     boolean countsMachines =
         samples.length() > 1 && data.records().length >= 2 * RareValueSuppression.MIN_PEOPLE;
-    OwnedRows owned =
-        OwnedRows.of(
-            samples.starts(),
-            samples.length(),
-            data.positions(),
-            countsMachines ? data.clusters() : data.sources());
-    Bounds found =
-        Bounds.of(i -> column.number(owned.rows()[i]), owned.persons()).orElse(new Bounds(0, 0));
+    return OwnedRows.of(
+        samples.starts(),
+        samples.length(),
+        data.positions(),
+        countsMachines ? data.clusters() : data.sources());
+  }
+
+  /**
+   * A range for a column that reveals no individual: its {@link Bounds}, widened for other sites,
+   * and rounded outwards.
+   */
+  private static List<BigDecimal> range(OwnedRows owned, Column column) {
+    Bounds found = Bounds.of(column.cells(owned.rows()), owned.persons()).orElse(new Bounds(0, 0));
     double span = (double) found.high() - found.low();
     if (span == 0) {
       return List.of();

@@ -1,11 +1,11 @@
 package io.coppice.data.table.schema;
 
 import static io.coppice.common.Figures.count;
-import static io.coppice.common.Numbers.floats;
 import static io.coppice.common.Preconditions.format;
 
 import io.coppice.common.Diagnostic;
 import io.coppice.common.user.DataFormatException;
+import io.coppice.common.user.WorkStep;
 import io.coppice.data.Bounds;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
@@ -16,7 +16,7 @@ import io.coppice.data.MissingValues;
 import io.coppice.data.Moments;
 import io.coppice.data.Notation;
 import io.coppice.data.Notes;
-import io.coppice.data.PiecewiseLinearEncoding;
+import io.coppice.data.PeopleCounter;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.Vocabulary;
 import io.coppice.data.table.Column;
@@ -36,11 +36,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
-import java.util.function.DoubleUnaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -88,6 +85,10 @@ public final class TableReview {
   private final List<Feature> features = new ArrayList<>();
   private final List<String> ignored = new ArrayList<>();
   private final List<String> reasons = new ArrayList<>();
+  private final Map<Column, List<String>> frequentWords = new HashMap<>();
+
+  /** Null until a column needs it. */
+  private PeopleCounter people;
 
   public TableReview(TableSamples samples, Dataset labelled, Notes notes) {
     this.notes = notes;
@@ -146,10 +147,14 @@ public final class TableReview {
   }
 
   private void review(Consumer<Column> ifUsed) {
-    for (String name : names) {
-      Column column = samples.table().find(name).orElseThrow();
-      Optional<String> unusable = stated(column).isPresent() ? Optional.empty() : unusable(column);
-      unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> ifUsed.accept(column));
+    try (WorkStep step = new WorkStep("checking columns", names.size())) {
+      for (String name : names) {
+        Column column = samples.table().find(name).orElseThrow();
+        Optional<String> unusable =
+            stated(column).isPresent() ? Optional.empty() : unusable(column);
+        unusable.ifPresentOrElse(reason -> ignore(column, reason), () -> ifUsed.accept(column));
+        step.advance();
+      }
     }
     if (ignored.size() == names.size()) {
       throw new DataFormatException(
@@ -181,7 +186,7 @@ public final class TableReview {
     if (column.isNumber() && different > 1) {
       boolean varies =
           isTiny()
-              || Bounds.of(i -> column.number(rows[i]), persons)
+              || Bounds.of(column.cells(rows), persons)
                   .filter(common -> common.low() < common.high())
                   .isPresent();
       return varies ? Optional.empty() : Optional.of("too few people differ from the others");
@@ -222,6 +227,10 @@ public final class TableReview {
    * The categories that are frequent enough to publish, sorted, and in their most common spelling.
    */
   List<String> frequent(Column column) {
+    return frequentWords.computeIfAbsent(column, this::findFrequent);
+  }
+
+  private List<String> findFrequent(Column column) {
     Map<String, Integer> counts = countPeople(column);
     return counts.keySet().stream()
         .filter(word -> counts.get(word) >= MIN_ROWS)
@@ -245,11 +254,10 @@ public final class TableReview {
     if (labelled.personColumn().isEmpty() || !column.hasWords()) {
       return column.counts();
     }
-    Map<String, Integer> counts =
-        RareValueSuppression.countPeople(
-            samples.starts().length,
-            i -> column.text(samples.lastRow(i)),
-            labelled.grouping()::person);
+    if (people == null) {
+      people = new PeopleCounter(samples.starts().length, labelled.grouping()::person);
+    }
+    Map<String, Integer> counts = people.count(i -> column.text(samples.lastRow(i)));
     counts.remove("");
     return counts;
   }
@@ -305,7 +313,9 @@ public final class TableReview {
               : "Missing values are treated as the category 'other': %s.",
           format("%s (%s)", column.name(), count(missing, "row")));
     }
-    if (isNumber && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
+    if (isNumber
+        && column.filled() > numbers
+        && column.count(word -> !MissingValues.isNoNumber(word)) > numbers) {
       notes.warnItem(
           "non-numeric-cells",
           "Cells that are not numbers are treated as missing in these columns: %s.",
@@ -351,44 +361,27 @@ public final class TableReview {
     return chosen.length < RareValueSuppression.MIN_COUNTED;
   }
 
-  private double[] usual(Column column) {
-    return isTiny()
-        ? column.numbers(rows)
-        : Moments.withoutOutliers(
-            Arrays.stream(rows).mapToDouble(column::number).toArray(), persons);
-  }
-
+  /**
+   * Tiny tables get no piecewise-linear encoding, nor do windows, which would have too many inputs.
+   */
   private Feature.Number number(Column column) {
-    double[] usual = usual(column);
-    int far = column.numbers(rows).length - usual.length;
+    float[] cells = column.cells(rows);
+    Bounds kept = isTiny() ? Bounds.NONE : Bounds.of(cells, persons).orElseThrow().widened();
+    Moments usual = Moments.of(cells, kept);
+    long far = Bounds.NONE.count(cells) - usual.count();
     if (far > 0) {
       notes.addItem(
           "Means and standard deviations exclude the outliers of a few people: %s.",
           column.name() + " (" + far + ")");
     }
-    Moments rounded = Moments.of(usual);
     return new Feature.Number(
-        column.name(), rounded.mean(), rounded.deviation(), OptionalDouble.empty(), ramps(column));
-  }
-
-  /**
-   * A column's piecewise-linear encoding. Tiny tables get none, nor do windows, which would have
-   * too many inputs.
-   */
-  private Optional<PiecewiseLinearEncoding> ramps(Column column) {
-    if (isTiny() || samples.length() > 1) {
-      return Optional.empty();
-    }
-    float[] cells = floats(rows.length, i -> column.number(rows[i]));
-    DoubleUnaryOperator shared = Microaggregation.ofCells(cells, persons);
-    SortedMap<Double, Long> counts = new TreeMap<>();
-    Arrays.stream(usual(column))
-        .map(shared)
-        .filter(Double::isFinite)
-        .forEach(level -> counts.merge(level, 1L, Long::sum));
-    long missing =
-        Arrays.stream(rows).mapToDouble(column::number).map(shared).filter(Double::isNaN).count();
-    return PiecewiseLinearEncoding.of(counts, missing, names.size());
+        column.name(),
+        usual.mean(),
+        usual.deviation(),
+        OptionalDouble.empty(),
+        isTiny() || samples.length() > 1
+            ? Optional.empty()
+            : Microaggregation.ramps(cells, persons, names.size()));
   }
 
   private String noun() {

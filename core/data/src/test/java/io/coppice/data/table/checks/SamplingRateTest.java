@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 import io.coppice.common.Diagnostic;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.statistics.ExactHistograms;
@@ -98,7 +99,8 @@ class SamplingRateTest {
   private static void assertWarns(DataSpec model, Dataset other, boolean warns) {
     NewRows rows = new NewRows(TableSamples.of(other).orElseThrow(), model);
 
-    for (List<Diagnostic> notes : List.of(other.preprocess(model).notes(), rows.warnings(0))) {
+    for (List<Diagnostic> notes :
+        List.of(new Preprocessing(model).apply(other).notes(), rows.review(0).warnings())) {
       assertThat(notes.stream().anyMatch(note -> note.code().equals(SamplingRate.CODE)))
           .isEqualTo(warns);
     }

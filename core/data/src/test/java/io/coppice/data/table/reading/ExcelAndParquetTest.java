@@ -16,6 +16,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.source.Split;
 import io.coppice.data.table.Reading;
@@ -130,13 +131,15 @@ class ExcelAndParquetTest {
             ? new Feature.Category(column, List.of("\0", "\1"), List.of(), false)
             : all.columns().stream().filter(c -> c.name().equals(column)).findAny().orElseThrow();
     DataSpec model = all.withColumns(List.of(feature));
-    Dataset rows = Datasets.openToPredict(path, 1, Optional.empty());
+    Dataset rows = Datasets.openToPredict(path, 1, Optional.empty(), Optional.empty());
 
     for (int i = 0; i < 2; i++) {
-      assertThat(sample(rows.preprocess(model), i)).isEqualTo(sample(trained.preprocess(model), i));
-      assertThat(new NewRows(TableSamples.of(rows).orElseThrow(), model).warnings(i)).isEmpty();
+      assertThat(sample(new Preprocessing(model).apply(rows), i))
+          .isEqualTo(sample(new Preprocessing(model).apply(trained), i));
+      assertThat(new NewRows(TableSamples.of(rows).orElseThrow(), model).review(i).warnings())
+          .isEmpty();
     }
-    assertThat(rows.preprocess(model).notes()).noneMatch(Diagnostic::isWarning);
+    assertThat(new Preprocessing(model).apply(rows).notes()).noneMatch(Diagnostic::isWarning);
   }
 
   private static float[] sample(Dataset data, int index) {

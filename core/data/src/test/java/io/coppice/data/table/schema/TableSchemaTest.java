@@ -9,6 +9,7 @@ import io.coppice.common.user.DataFormatException;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Feature;
+import io.coppice.data.Preprocessing;
 import io.coppice.data.Proposal;
 import io.coppice.data.RareValueSuppression;
 import io.coppice.data.source.Datasets;
@@ -66,10 +67,12 @@ class TableSchemaTest {
   void theBooleansOfPostgresMatchTrueAndFalse() throws IOException {
     options("schema:\n  smoker: {kind: category, values: [true, false]}");
     Dataset spelt = table("smoker", 40, i -> i % 4 == 0);
-    Dataset brief = table("smoker", 40, i -> i % 4 == 0 ? "t" : "f").preprocess(spelt.spec());
+    Dataset brief =
+        new Preprocessing(spelt.spec()).apply(table("smoker", 40, i -> i % 4 == 0 ? "t" : "f"));
     assertThat(brief.notes()).isEmpty();
     for (int row = 0; row < 2; row++) {
-      assertThat(inputs(brief, row)).isEqualTo(inputs(spelt.preprocess(spelt.spec()), row));
+      assertThat(inputs(brief, row))
+          .isEqualTo(inputs(new Preprocessing(spelt.spec()).apply(spelt), row));
     }
   }
 
@@ -112,7 +115,7 @@ class TableSchemaTest {
     options(
         "schema:\n  age: {kind: number, range: [0, 100], gaps: [99]}\n  ward: {kind: category, values: [7, 99]}");
     Dataset data = table("age,ward", 3, List.of("500,7", "99,99", "-3,12")::get);
-    Dataset rows = data.preprocess(data.spec().unscaled());
+    Dataset rows = new Preprocessing(data.spec().unscaled()).apply(data);
     assertThat(inputs(rows, 0)).containsExactly(100, 1, 0, 0);
     assertThat(inputs(rows, 1)).containsExactly(50, 0, 1, 0);
     assertThat(inputs(rows, 2)).containsExactly(0, 0, 0, 1);
@@ -132,8 +135,8 @@ class TableSchemaTest {
             ExactHistograms.of(SchemaInference.schemaOf(own, own.spec()), partner).toJson());
 
     assertThat(((Feature.Number) spec.columns().getFirst()).mean()).isCloseTo(20.6, within(1.0));
-    assertThat(inputs(partner.preprocess(spec), 1))
-        .isEqualTo(inputs(partner.preprocess(spec), 0))
+    assertThat(inputs(new Preprocessing(spec).apply(partner), 1))
+        .isEqualTo(inputs(new Preprocessing(spec).apply(partner), 0))
         .isEqualTo(
             new RowEncoder(spec).inputs(List.of(new RowReader(spec).read(Map.of("crp", 99)))));
   }
@@ -172,11 +175,15 @@ schema:
     Shape input = new Shape(3, 1, 1);
 
     assertThat(((Feature.Category) spec.columns().getFirst()).values()).containsExactly("a", "b");
-    assertThat(new RowEncoder(spec).warnings(List.of(new RowReader(spec).read(Map.of("ward", 9)))))
+    assertThat(
+            new RowEncoder(spec)
+                .review(List.of(new RowReader(spec).read(Map.of("ward", 9))))
+                .warnings())
         .noneMatch(note -> note.code().equals("unknown-category"));
-    assertThat(partner.preprocess(spec).size()).isEqualTo(300);
-    assertThat(partner.preprocessPrivately(spec, input).size()).isEqualTo(300);
-    assertThat(partner.preprocessByRecord(schema.spec(), input).labelled().size()).isEqualTo(300);
+    assertThat(new Preprocessing(spec).apply(partner).size()).isEqualTo(300);
+    assertThat(new Preprocessing(spec).privately(partner, input).size()).isEqualTo(300);
+    assertThat(new Preprocessing(schema.spec()).byRecord(partner, input).labelled().size())
+        .isEqualTo(300);
     assertThat(spec.target().orElseThrow().mean()).isCloseTo(25, within(1.0));
     assertThat(new ExpectedSchema(partner).differences(spec, true))
         .contains(new SchemaDifference.LabelGaps(List.of("-999")));
@@ -192,7 +199,7 @@ schema:
     Dataset partner = table("x,y", 300, i -> i + ".5," + List.of("a", "b", "open").get(i % 3));
     DataSpec spec = counted(schema, partner);
     assertThat(spec.classes()).containsExactly("a", "b");
-    assertThat(partner.preprocessPrivately(spec, new Shape(spec.inputs(), 1, 1)).size())
+    assertThat(new Preprocessing(spec).privately(partner, new Shape(spec.inputs(), 1, 1)).size())
         .isEqualTo(200);
   }
 
@@ -207,8 +214,8 @@ schema:
     IntFunction<Object> row = i -> i * 7 % 1009 + "," + i % 60;
     if (needsOwner) {
       Dataset undeclared =
-          table(first + ",tariff", 600, row)
-              .preprocessPrivately(schema.spec(), new Shape(61, 1, 1));
+          new Preprocessing(schema.spec())
+              .privately(table(first + ",tariff", 600, row), new Shape(61, 1, 1));
       assertThat(RareValueSuppression.protect(undeclared).notes())
           .map(Diagnostic::code)
           .contains("codes-as-pseudonyms");
@@ -219,7 +226,7 @@ schema:
 
     Dataset used =
         RareValueSuppression.protect(
-            partner.preprocessPrivately(counted(schema, partner), new Shape(61, 1, 1)));
+            new Preprocessing(counted(schema, partner)).privately(partner, new Shape(61, 1, 1)));
     assertThat(inputs(used, 42)[42]).isOne();
   }
 
@@ -371,7 +378,7 @@ schema:
   void withNoiseWindowsNeedPeople() throws IOException {
     options("window: 4");
     Dataset data = table("x", 200, _ -> random.nextFloat());
-    assertThatThrownBy(() -> data.preprocessByRecord(data.spec(), new Shape(1, 1, 4)))
+    assertThatThrownBy(() -> new Preprocessing(data.spec()).byRecord(data, new Shape(1, 1, 4)))
         .hasMessageContaining("'together: COLUMN'");
   }
 
@@ -465,8 +472,8 @@ schema:
             histograms.read(total, 0, 0).proposal())) {
       DataSpec run = DataSpec.read(found.spec().toJson());
       assertThat(SchemaSkew.units(run)).containsExactly("weight in kg");
-      assertThat(usual.preprocess(run).notes()).noneMatch(Diagnostic::isWarning);
-      assertThat(other.preprocess(run).notes()).map(Diagnostic::code).contains(code);
+      assertThat(new Preprocessing(run).apply(usual).notes()).noneMatch(Diagnostic::isWarning);
+      assertThat(new Preprocessing(run).apply(other).notes()).map(Diagnostic::code).contains(code);
     }
   }
 
