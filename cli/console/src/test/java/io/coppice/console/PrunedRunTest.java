@@ -86,9 +86,12 @@ class PrunedRunTest {
       TrainingPlan run = TrainingPlans.all(log).getLast();
       assertThat(savings.at("/rows/0/pruned").asLong())
           .isCloseTo(uploadedBytes(log, run), withinPercentage(8));
-      try (InputStream shown =
-          URI.create(page.address() + "/api/runs/" + run.id() + "/savings").toURL().openStream()) {
-        assertThat(JSON.readTree(shown)).isEqualTo(savings);
+      String address = page.address() + "/api/runs/" + run.id();
+      try (InputStream shown = URI.create(address + "/savings").toURL().openStream();
+          InputStream size = URI.create(address + "/size").toURL().openStream()) {
+        assertThat(JSON.readTree(shown).get("rows"))
+            .containsExactly(savings.at("/rows/0"), savings.at("/rows/1"));
+        assertThat(JSON.readTree(size).at("/rows/0/texts")).isEqualTo(savings.at("/rows/3/texts"));
       }
       // Only here is the page beside the management endpoints of other services.
       assertThatThrownBy(() -> URI.create(page.address() + "/health").toURL().openStream())

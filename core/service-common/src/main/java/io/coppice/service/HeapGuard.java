@@ -1,8 +1,6 @@
 package io.coppice.service;
 
-import java.lang.ref.Cleaner;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -11,7 +9,8 @@ import java.util.concurrent.TimeUnit;
  */
 public final class HeapGuard {
 
-  private static final Cleaner COLLECTIONS = Cleaner.create();
+  /** A process that allocates less between two looks is idle, and is looked at less often. */
+  private static final long IDLE_BYTES = 100_000;
 
   private HeapGuard() {}
 
@@ -26,10 +25,10 @@ public final class HeapGuard {
    * @param megabytes the least growth that forces a collection
    */
   public static void start(long megabytes) {
-    keepNear(Runtime.getRuntime().totalMemory(), megabytes << 20);
+    keepNear(Runtime.getRuntime().totalMemory(), megabytes << 20, 0);
   }
 
-  private static void keepNear(long bytes, long minGrowth) {
+  private static void keepNear(long bytes, long minGrowth, long freeBefore) {
     Runtime java = Runtime.getRuntime();
     boolean hasGrown = java.totalMemory() > bytes + Math.max(bytes / 10, minGrowth);
     if (hasGrown) {
@@ -37,8 +36,9 @@ public final class HeapGuard {
     }
     // The mark sinks slowly. Otherwise each round would climb to its peak in many collections.
     long next = hasGrown ? Math.max(java.totalMemory(), bytes - bytes / 20) : bytes;
-    // The heap grows only at a collection, which this garbage reveals. So an idle process sleeps.
-    Executor soon = CompletableFuture.delayedExecutor(250, TimeUnit.MILLISECONDS);
-    COLLECTIONS.register(new Object(), () -> soon.execute(() -> keepNear(next, minGrowth)));
+    long free = java.freeMemory();
+    boolean isIdle = Math.abs(free - freeBefore) < IDLE_BYTES;
+    CompletableFuture.delayedExecutor(isIdle ? 1000 : 250, TimeUnit.MILLISECONDS)
+        .execute(() -> keepNear(next, minGrowth, free));
   }
 }

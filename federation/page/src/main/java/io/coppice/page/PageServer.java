@@ -8,6 +8,8 @@ import io.micronaut.context.ApplicationContext;
 import io.micronaut.http.server.exceptions.ServerStartupException;
 import io.micronaut.http.server.netty.NettyEmbeddedServer;
 import io.micronaut.runtime.server.EmbeddedServer;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -81,7 +83,11 @@ public final class PageServer implements AutoCloseable {
 
   /** Like {@link #address}, with the token that a browser needs, if any. */
   public String addressWithToken() {
-    return address() + access.token().map(token -> "/?token=" + token).orElse("");
+    return address()
+        + access
+            .token()
+            .map(token -> "/?token=" + URLEncoder.encode(token, StandardCharsets.UTF_8))
+            .orElse("");
   }
 
   /** Returns when the port is free again. */

@@ -52,6 +52,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -400,6 +401,10 @@ class PageTest {
       assertThat(troubles)
           .containsText(Pattern.compile("agent-1 .*trained only \\d+ % of the steps of round 1"));
       assertThat(page.locator("img[src=x]")).hasCount(0);
+      page.setViewportSize(390, 800);
+      page.navigate(address("run/trouble/proof?round=1"));
+      assertThat(page.locator(".proof .trouble")).containsText(detail);
+      assertThat(TestBrowser.fitsItsWidth(page)).isTrue();
     }
   }
 
@@ -503,6 +508,91 @@ class PageTest {
   }
 
   @Test
+  void everyViewSaysThatContactIsLostAndAVerificationContinues() throws Exception {
+    PageAccess access = PageAccess.withToken("with+plus/and=more");
+    try (WrittenRun run = newRun("lost", 1)) {
+      run.playRound(0.5);
+      run.write(run::finish);
+      List<Page> pages = new ArrayList<>();
+      int port;
+      try (PageServer first = new PageServer(log, access, "127.0.0.1", 0)) {
+        port = URI.create(first.address()).getPort();
+        pages.add(chromium.onPhone(first.addressWithToken() + "#/run/lost/proof"));
+        pages.add(chromium.onPhone(first.address() + "/#/run/lost?token=with+plus/and=more"));
+        pages.add(
+            chromium.onPhone(first.address() + "/?token=with+plus/and=more#/compare?runs=lost"));
+        pages.forEach(page -> assertThat(page.locator("#page main")).containsText("lost"));
+      }
+      Page proof = pages.getFirst();
+      proof.getByText("Verify now").click();
+      pages.forEach(
+          page -> assertThat(page.locator(".contact")).containsText("coppice page --dir"));
+      assertThat(proof.locator("h1")).hasText("The verification waits for contact.");
+
+      try (var _ = new PageServer(log, access, "127.0.0.1", port)) {
+        assertThat(proof.locator("h1")).hasText("Run lost is NOT verified."); // nothing is signed
+        pages.forEach(page -> assertThat(page.locator(".contact")).hasCount(0));
+      }
+      try (var _ = new PageServer(log, PageAccess.withNewToken(), "127.0.0.1", port)) {
+        pages.forEach(page -> assertThat(page.locator(".contact")).containsText("a new token"));
+      }
+      pages.forEach(Page::close);
+    }
+  }
+
+  @Test
+  void aFinishedRunLeadsWithItsDeliveredModel() throws Exception {
+    try (WrittenRun run = newRun("delivered", 3);
+        Page page = chromium.onPhone(address("run/delivered"))) {
+      List.of(0.5, 0.9, 0.7).forEach(run::playRound);
+      assertThat(page.locator("#page h1")).containsText("70.0 %");
+      run.write(run::finish);
+
+      assertThat(page.locator("h1")).containsText("90.0 %");
+      assertThat(page.locator(".lead")).containsText("the delivered model, from round 1.");
+      page.keyboard().press("ArrowRight");
+      assertThat(page.locator("h1")).containsText("70.0 %");
+      page.navigate(address(""));
+      Locator listed = page.locator("a[href='#/run/delivered'] .figure");
+      assertThat(listed).containsText("90.0 %");
+      assertThat(listed.getByText("accuracy")).isVisible();
+      page.navigate(address("compare?runs=delivered"));
+      assertThat(page.getByLabel("Progress")).containsText("90.00 %");
+    }
+  }
+
+  @Test
+  void listsAgentsThatARoundHasNotAsked() throws Exception {
+    TrainingRun.Builder definition = Definitions.run("sampled");
+    definition.getParticipation().setParticipants(2);
+    try (WrittenRun run = newRun(definition);
+        Page page = chromium.onPhone(address("run/sampled"))) {
+      IntStream.range(0, 6).forEach(_ -> run.playRound(0.5));
+      for (int round = 0; round < 6; round++) {
+        page.navigate(address("run/sampled?round=" + round));
+        assertThat(page.locator("output")).hasText("round " + round);
+        assertThat(page.locator(".people dt"))
+            .hasText(new String[] {"2 contributed", "2 absent or not selected"});
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0, run/nobody/proof, There is no run nobody.",
+    "1, compare?runs=nobody, There is no run nobody.",
+    "2, run/RUN?round=-3, The closed rounds are 0 to 0.",
+    "3, run/RUN/proof?round=x, The closed rounds are 0 to 0."
+  })
+  void saysWhatDoesNotExist(int number, String view, String sentence) throws Exception {
+    try (WrittenRun run = newRun("known-" + number, 20);
+        Page page = chromium.onPhone(address(view.replace("RUN", run.run().id())))) {
+      run.playRound(0.5);
+      assertThat(page.locator("#page")).containsText(sentence);
+    }
+  }
+
+  @Test
   void namesTheWrongRecord() throws Exception {
     try (WrittenRun run = newRun("forged", 20);
         BrowserContext context = context(ColorScheme.LIGHT)) {
@@ -517,7 +607,8 @@ class PageTest {
       assertThat(page.locator("pre"))
           .hasText("coppice audit verify forged --command-config NAME/relay.properties");
       page.getByText("Verify now").click();
-      assertThat(page.locator("h1")).hasText("The run is not verified.");
+      assertThat(page.locator("h1.failed")).hasText("Run forged is NOT verified.");
+      assertThat(page.locator("button.main")).isFocused();
       assertThat(page.locator("main")).containsText(violation.place());
       assertThat(page.locator("main")).containsText(violation.what());
     }
@@ -539,6 +630,10 @@ class PageTest {
       press(page, "Tab", ".follow");
       page.keyboard().press("Enter");
       assertThat(page.locator("output")).hasText("round 7");
+      assertThat(page.getByRole(AriaRole.SLIDER)).isFocused();
+      page.locator("h1").click();
+      page.keyboard().press("ArrowLeft");
+      assertThat(page.locator("output")).hasText("round 6");
       press(page, "Shift+Tab", "a[href='#/run/keys/proof']");
       page.keyboard().press("Enter");
       press(page, "Tab", "button.main");

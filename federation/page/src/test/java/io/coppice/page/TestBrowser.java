@@ -2,6 +2,7 @@ package io.coppice.page;
 
 import com.microsoft.playwright.Browser;
 import com.microsoft.playwright.BrowserType;
+import com.microsoft.playwright.Page;
 import com.microsoft.playwright.Playwright;
 import com.microsoft.playwright.assertions.PlaywrightAssertions;
 import io.coppice.testing.Await;
@@ -18,7 +19,7 @@ import java.util.stream.Stream;
  * Drives the machine's own Chromium with Playwright and Node.js. If one is missing, the test is
  * skipped; on a build server it fails.
  */
-final class TestBrowser implements AutoCloseable {
+public final class TestBrowser implements AutoCloseable {
 
   private static final List<String> CHROMIUM =
       List.of("chromium", "chromium-browser", "google-chrome-stable", "google-chrome");
@@ -26,7 +27,7 @@ final class TestBrowser implements AutoCloseable {
   private final Playwright playwright;
   private final Browser browser;
 
-  TestBrowser() {
+  public TestBrowser() {
     PlaywrightAssertions.setDefaultAssertionTimeout((double) Await.LIMIT.toMillis());
     Path chromium = find("a Chromium browser", CHROMIUM);
     System.setProperty("playwright.nodejs.path", find("Node.js", List.of("node")).toString());
@@ -46,6 +47,21 @@ final class TestBrowser implements AutoCloseable {
                             "--disable-component-update",
                             "--disable-sync",
                             "--disable-quic")));
+  }
+
+  /** Opens an address in a window of a phone's width. */
+  public Page onPhone(String address) {
+    Page page = browser.newPage(new Browser.NewPageOptions().setViewportSize(390, 800));
+    page.setDefaultTimeout((double) Await.LIMIT.toMillis());
+    page.navigate(address);
+    return page;
+  }
+
+  /** Whether neither the page nor one of its tables scrolls sideways. */
+  public static boolean fitsItsWidth(Page page) {
+    return (boolean)
+        page.evaluate(
+            "() => [...document.querySelectorAll('html, .wide')].every(box => box.scrollWidth <= box.clientWidth)");
   }
 
   Browser browser() {

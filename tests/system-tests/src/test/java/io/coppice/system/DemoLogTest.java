@@ -86,7 +86,9 @@ class DemoLogTest {
     assertThat(figures.get("rounds")).hasSize(2);
     assertThat(figures.get("settings").get("agents.expected").asInt()).isEqualTo(2);
 
-    CommandRun other = CommandRun.of(with(demo, "3"));
+    demo.add("3");
+    Path named = Files.writeString(temporary.resolve("run.yaml"), "run: " + run);
+    CommandRun other = CommandRun.of(with(demo, "--file=" + named));
     assertThat(other.exitCode()).isEqualTo(2);
     assertThat(other.err().strip())
         .isEqualTo(

@@ -2,8 +2,11 @@ package io.coppice.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.microsoft.playwright.Page;
+import com.microsoft.playwright.assertions.PlaywrightAssertions;
 import io.coppice.console.CommandRun;
 import io.coppice.console.common.LogOption;
+import io.coppice.page.TestBrowser;
 import io.coppice.relay.Coalition;
 import io.coppice.system.Machine.Command;
 import io.coppice.testing.Await;
@@ -66,7 +69,12 @@ class HostPortsTest extends CoalitionStory {
             "run", "list", "--command-config=" + operator.file("coalition/reader.properties"));
     assertThat(reading.exitCode()).as(reading.toString()).isZero();
 
-    host.kill();
+    try (TestBrowser browser = new TestBrowser()) {
+      Page shown = browser.onPhone(page);
+      PlaywrightAssertions.assertThat(shown.locator("#page h1")).hasText("No run yet");
+      host.kill();
+      PlaywrightAssertions.assertThat(shown.locator(".contact")).containsText("Contact is lost");
+    }
     try (var stopped = LogOption.open(operator.file("coalition"))) {
       assertThat(stopped.log().cluster().clientProperties()).containsKey("ssl.keystore.location");
     }

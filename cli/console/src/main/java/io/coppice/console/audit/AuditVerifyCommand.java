@@ -8,11 +8,10 @@ import io.coppice.audit.ModelVerifier;
 import io.coppice.audit.ModelVerifier.Status;
 import io.coppice.audit.RoundVerdict;
 import io.coppice.audit.RunVerifier;
-import io.coppice.audit.SignedPast;
+import io.coppice.audit.VerdictText;
 import io.coppice.audit.Verification;
 import io.coppice.audit.Violation;
 import io.coppice.audit.bundle.FileFault;
-import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.UserError;
 import io.coppice.console.common.ProgressLine;
@@ -20,12 +19,10 @@ import io.coppice.console.common.Subcommand;
 import io.coppice.learning.export.ExportedFile;
 import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.onnx.WeightsFile;
-import io.coppice.protocol.ledger.EventText;
 import io.coppice.protocol.log.EvidenceSource;
 import io.coppice.protocol.log.KafkaEvidence;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.plans.TrainingPlans;
-import io.coppice.run.view.PrivacyGuarantee;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -200,8 +197,8 @@ final class AuditVerifyCommand extends Subcommand {
       faults.forEach(f -> files.addObject().put("file", f.file()).put("problem", f.problem()));
       out.println(document.toPrettyString());
     } else if (runHolds) {
-      print(
-          result, run, PrivacyGuarantee.of(run, () -> TrainingPlans.among(source.runs())), seconds);
+      // The verdict on a model file names the proved identities itself, for the file's round.
+      print(result, VerdictText.of(result, run, source, modelPath == null), seconds);
       ofModel.ifPresent(verdict -> print(verdict, result));
     } else {
       printFaults(result, faults);
@@ -250,17 +247,14 @@ final class AuditVerifyCommand extends Subcommand {
   /** The last line names the worst fault, because people read that one. */
   private void printFaults(Verification result, List<FileFault> faults) {
     Optional<Violation> violation = result.violation();
-    violation.ifPresent(
-        v ->
-            out.printf(
-                "Verified rounds before the fault: %d%nFault: %s%n",
-                result.rounds(), v.getMessage()));
+    VerdictText verdict = VerdictText.failed(result);
+    verdict.findings().forEach(out::println);
     faults.forEach(fault -> err.println("The bundle has changed since its export: " + fault + "."));
     String reason =
         violation
             .map(v -> v.summary() + " (" + v.place() + ")")
             .orElse("The bundle has changed since its export.");
-    err.printVerdict(false, "Run " + result.runId() + " is NOT verified: " + reason);
+    err.printVerdict(false, verdict.headline() + ": " + reason);
   }
 
   private void print(ModelVerifier.Verdict verdict, Verification result) {
@@ -273,51 +267,15 @@ final class AuditVerifyCommand extends Subcommand {
     }
   }
 
-  private void print(
-      Verification result, TrainingPlan run, PrivacyGuarantee protection, double seconds) {
-    out.printf(
-        "%nRecomputed bit for bit: %s, %s, %s and %s. Compared: %s.%n",
-        Figures.count(result.rounds(), "round"),
-        Figures.count(result.updates(), "update"),
-        Figures.count(result.aggregates(), "aggregate"),
-        Figures.count(result.masks(), "mask"),
-        Figures.count(result.checkpoints(), "checkpoint shard"));
+  private void print(Verification result, VerdictText verdict, double seconds) {
+    out.println();
+    verdict.findings().forEach(out::println);
     out.printf(
         "%s of updates in %s, %s per second.%n",
         Figures.bytes(result.updateBytes()),
         Figures.duration(seconds),
         Figures.bytes(result.updateBytes() / seconds));
-    out.println(
-        run.isPrivate()
-            ? "Not proved: accuracy, and the honesty of agents and keepers. Nobody can check a"
-                + " single update."
-            : "Not proved: accuracy and losses. Agents and the pruning service report them.");
-    if (run.hasDifferentialPrivacy()) {
-      protection.ofModel().forEach(out::println);
-      out.println(
-          "Not proved: that agents have limited each record, and keepers have added noise.");
-      result.missingNoise().ifPresent(out::println);
-    }
-    if (modelPath == null) { // otherwise the file's verdict says it, for the file's round
-      result
-          .unprovedIdentities(result.lastRound())
-          .ifPresent(what -> out.println("Not proved: " + what + "."));
-    }
-    printSigned(run, result);
-    result.link().ifPresent(out::println);
-    result.outages().ifPresent(out::println);
-    result.pending().ifPresent(pending -> out.println("Not in the log yet: " + pending));
-    if (result.withoutVerdict() > 0) {
-      out.printf(
-          "The ledger has no verdict on %s after the last round.%n",
-          Figures.count(result.withoutVerdict(), "submission"));
-    }
-    if (result.earlyEnd().isPresent()) {
-      String planned = Figures.count(run.lastRound() + 1, "round");
-      String why = EventText.of(result.earlyEnd().get());
-      out.printf(
-          "The run ended after %d of %s: %s.%n", Math.max(0, result.lastRound() + 1), planned, why);
-    }
+    verdict.limits().forEach(out::println);
     if (!result.head().isEmpty()) {
       out.printf(
           "Seal%s: %s%n%s%n",
@@ -325,8 +283,7 @@ final class AuditVerifyCommand extends Subcommand {
           result.head(),
           adviceOn(result.head()));
     }
-    out.printVerdict(
-        true, result.withJunk("Run " + run.id() + " is verified" + extent(result) + "."));
+    out.printVerdict(true, result.withJunk(verdict.headline() + "."));
   }
 
   /** The verifier has found {@code --seal} in the ledger, but perhaps not at its end. */
@@ -337,37 +294,5 @@ final class AuditVerifyCommand extends Subcommand {
     return head.startsWith(seal.toLowerCase(Locale.ROOT))
         ? "It matches --seal, so this is still the same run."
         : "--seal matches an earlier entry, and protects the run only up to there. Write down the new seal.";
-  }
-
-  /** What nobody could have changed without the agents' keys, and what only the seal protects. */
-  private void printSigned(TrainingPlan run, Verification result) {
-    SignedPast signed = result.signedPast();
-    if (signed.lastRound() == null) {
-      return;
-    }
-    out.println(
-        "Signed by the agents: everything before "
-            + Figures.round(signed.lastRound())
-            + ". The rest is protected by the seal alone.");
-    if (run.definition().getTrustedKeys() == null) {
-      out.println("Anybody could join this run, because it has no agents.trusted-keys.");
-    }
-    if (signed.otherModels() > 0) {
-      out.println(
-          Diagnostic.warning(
-              "other-start-model",
-              "%s, the first of agent %s, began with another model than this log's. The"
-                  + " agent has lied, or read another log.",
-              Figures.count(signed.otherModels(), "update"),
-              signed.firstOther()));
-    }
-  }
-
-  private static String extent(Verification result) {
-    return result.finished()
-        ? ""
-        : result.rounds() == 0
-            ? " so far: no round is closed yet"
-            : " up to " + Figures.round(result.lastRound());
   }
 }

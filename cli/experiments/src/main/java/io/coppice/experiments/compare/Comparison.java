@@ -240,12 +240,33 @@ public final class Comparison {
           "--policies: none of them cuts to a size limit; add units, or leave the size limit out.");
     }
 
+    checkDensity();
     for (double accuracy : options.accuracies) {
       if (!(accuracy > 0 && accuracy <= 1)) {
         throw UserError.badInput(
             "--accuracies has " + accuracy + "; they must be above 0 and at most 1.");
       }
     }
+  }
+
+  /** A density is meant for every policy that prunes. */
+  private void checkDensity() {
+    if (!options.given.has(Settings.DENSITY)) {
+      return;
+    }
+    List<String> ignoring =
+        options.policies.stream()
+            .filter(name -> MaskPolicy.named(name).ignores(Settings.DENSITY))
+            .toList();
+    if (ignoring.size() == options.policies.size()) {
+      throw UserError.badInput(
+          "--policies: none of them uses --density; leave it out, or give units its size with --max-size or --max-macs.");
+    }
+    ignoring.stream()
+        .filter(name -> !name.equals(RunDefinition.NO_PRUNING))
+        .forEach(
+            name ->
+                say("The policy %s does not use --density; only the others prune to it.", name));
   }
 
   private void train(String policy, Federation federation) throws InterruptedException {

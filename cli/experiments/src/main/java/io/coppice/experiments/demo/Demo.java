@@ -77,7 +77,7 @@ public record Demo(
       DateTimeFormatter.ofPattern("'demo-'yyyyMMdd-HHmmss");
 
   /**
-   * Runs to the end of the training run, or resumes the one that the directory holds.
+   * Runs to the end of the training run, or resumes the one that has the same options.
    *
    * @return false if it was stopped before its end
    * @throws UserError if an option, the data or the directory cannot be used, or something failed
@@ -117,7 +117,11 @@ public record Demo(
 
   /** The figures of a run, and those of its model on the test data. */
   private record Outcome(
-      TrainingPlan run, ObjectNode json, Optional<MetricsSummary> verdict, Assessment assessment) {}
+      TrainingPlan run,
+      ObjectNode json,
+      Optional<MetricsSummary> verdict,
+      Assessment assessment,
+      boolean isOnlyModel) {}
 
   /** Follows the end of the federation, so that two brokers never run at the same time. */
   private void conclude(LocalData data, Outcome outcome) throws InterruptedException {
@@ -126,7 +130,7 @@ public record Demo(
           .ifPresent(plain -> outcome.json().set("withoutNoise", plain));
     }
     report.ifPresent(file -> ReportFile.write(file, outcome.json()));
-    printCommands(outcome.run(), outcome.assessment());
+    printCommands(outcome);
   }
 
   /**
@@ -162,13 +166,10 @@ public record Demo(
       LocalData data, List<AgentData> shares, boolean isDetailed, Federation federation)
       throws InterruptedException {
     EventLog log = federation.log();
-    Optional<TrainingPlan> existing =
-        TrainingPlans.find(log, Optional.empty()).filter(found -> !found.countsRawValues());
-    String id =
-        existing
-            .map(TrainingPlan::id)
-            .or(given::runId)
-            .orElseGet(() -> LocalDateTime.now().format(RUN_ID));
+    Optional<String> known =
+        given.runId().isPresent() ? given.runId() : federation.resumable(data, warmStart);
+    String id = known.orElseGet(() -> LocalDateTime.now().format(RUN_ID));
+    Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(id));
     Plan plan = data.plan();
     List<Diagnostic> told = data.notes(plan);
     federation.collectStatistics(data, shares, id, "--dir", out);
@@ -210,11 +211,13 @@ public record Demo(
       keepModel(tested(log, view, card, data.test()), json);
       if (isDetailed && !data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
-        SiteTable sites = new SiteTable(log, view, data, directory.resolve("sites"));
+        SiteTable sites =
+            new SiteTable(log, view, data, modelFile(directory, id).resolveSibling("sites"));
         sites.print(out);
         json.set("sites", sites.json());
       }
-      return new Outcome(defined, json, Summary.verdict(view), Assessment.of(view));
+      long models = TrainingPlans.all(log).stream().filter(run -> !run.countsRawValues()).count();
+      return new Outcome(defined, json, Summary.verdict(view), Assessment.of(view), models == 1);
     }
   }
 
@@ -342,13 +345,16 @@ public record Demo(
     out.flush();
   }
 
-  private void printCommands(TrainingPlan run, Assessment assessment) {
+  private void printCommands(Outcome outcome) {
+    TrainingPlan run = outcome.run();
+    Assessment assessment = outcome.assessment();
+    String name = outcome.isOnlyModel() ? "" : run.id() + " ";
     String coppice = Shell.coppice();
     String dir = Shell.quoted(directory);
     say("%nThe log is in %s (%s). Next:", directory, Figures.bytes(DiskSpace.used(directory)));
     if (assessment.level() != Assessment.Level.USELESS) {
-      say("  %s predict --dir %s --data NEW-DATA", coppice, dir);
-      say("  %s model export --dir %s --out model.onnx", coppice, dir);
+      say("  %s predict %s--dir %s --data NEW-DATA", coppice, name, dir);
+      say("  %s model export %s--dir %s --out model.onnx", coppice, name, dir);
     }
     say("  %s page --dir %s", coppice, dir);
     say("  %s tail rounds --dir %s", coppice, dir);

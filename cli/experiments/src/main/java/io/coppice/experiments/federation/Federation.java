@@ -32,7 +32,6 @@ import io.coppice.protocol.log.SharedReader;
 import io.coppice.pruning.service.PruningService.TestData;
 import io.coppice.run.AgentData;
 import io.coppice.run.ImportedNetwork;
-import io.coppice.run.LogData;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.algorithm.statistics.Histograms;
 import io.coppice.run.model.InitialModel;
@@ -55,6 +54,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 
 /**
  * A federation in this process: aggregator, pruning service and agents on a broker of their own.
@@ -126,11 +126,14 @@ public final class Federation implements AutoCloseable {
   }
 
   /**
-   * Like {@link #define(TrainingRun, IntFunction, String, String)}, for a training run. A new run
-   * gets its warm start first. A resumed one already has the result in the log.
+   * Like {@link #define(TrainingRun, IntFunction)}, for a training run. A new run gets its warm
+   * start first. A resumed one already has the result in the log.
    *
    * @param warmStart empty for a run without one
+   * @param place what the message about another run begins with
+   * @param option that names the directory of the log
    * @param out told how the warm start goes
+   * @throws UserError if the log's run has other settings
    */
   public TrainingPlan define(
       Plan plan,
@@ -143,15 +146,17 @@ public final class Federation implements AutoCloseable {
       throws InterruptedException {
     TrainingRun run = plan.named(id);
     Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(id));
-    if (existing.isPresent() && existing.get().warmStart().isPresent() != warmStart.isPresent()) {
-      throw differs(place, id, warmStart.isPresent() ? "no warm start" : "a warm start", option);
+    Failures.throwIf(
+        existing.flatMap(stored -> difference(stored, run, warmStart.isPresent(), data)),
+        difference -> differs(place, id, difference, option));
+    if (existing.isEmpty()) {
+      data.noteFor(directory, id);
     }
     if (warmStart.isEmpty()) {
-      return define(run, plan.weights(run), place, option);
+      return define(run, plan.weights(run));
     }
     if (existing.isPresent()) {
-      run.setModel(existing.get().definition().getModel());
-      TrainingPlan resumed = define(run, _ -> List.of(), place, option);
+      TrainingPlan resumed = define(run, _ -> List.of());
       out.println(
           "The run keeps the warm start in its log, whatever weights or --warm options you give now. "
               + WarmStart.describe(
@@ -167,35 +172,84 @@ public final class Federation implements AutoCloseable {
             + " All scores and times include it.");
     TrainingPlan warm = TrainingPlan.of(result.begin(plan.named(id)), 0);
     return define(
-        warm.definition(),
-        partitions -> InitialModel.toLog(warm, result.weights(), partitions),
-        place,
-        option);
+        warm.definition(), partitions -> InitialModel.toLog(warm, result.weights(), partitions));
   }
 
   /**
    * The run that the log holds under the id of a wanted one; defined if there is none.
    *
    * @param weights its initial ones, for a number of partitions
-   * @param place what the message about another run begins with
-   * @param option that names the directory of the log
-   * @throws UserError if the log's run has other settings
    */
-  private TrainingPlan define(
-      TrainingRun run, IntFunction<List<CheckpointShard>> weights, String place, String option)
+  private TrainingPlan define(TrainingRun run, IntFunction<List<CheckpointShard>> weights)
       throws InterruptedException {
 
     if (run.getPrivacy() != null && sharedReader == null) {
       sharedReader = new SharedReader(log.cluster());
     }
     Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(run.getRunId()));
-    if (existing.isEmpty()) {
-      return TrainingPlans.define(log, run, weights);
+    return existing.isPresent() ? existing.get() : TrainingPlans.define(log, run, weights);
+  }
+
+  /** How a run of the log differs from a wanted one; empty if the wanted one resumes it. */
+  private Optional<String> difference(
+      TrainingPlan stored, TrainingRun wanted, boolean isWarm, LocalData data) {
+    if (stored.warmStart().isPresent() != isWarm) {
+      return Optional.of(isWarm ? "no warm start" : "a warm start");
     }
-    Failures.throwIf(
-        SettingsText.difference(existing.get().definition(), run),
-        setting -> differs(place, run.getRunId(), setting, option));
-    return existing.get();
+    TrainingRun run = TrainingRun.newBuilder(wanted).build();
+    if (isWarm && TrainingPlan.of(wanted, 0).layout().equals(stored.layout())) {
+      run.setModel(stored.definition().getModel());
+    }
+    return data.difference(directory, stored.id())
+        .or(() -> SettingsText.difference(stored.definition(), run));
+  }
+
+  /**
+   * The id of the newest training that has these options, even if only its statistics have begun.
+   */
+  public Optional<String> resumable(LocalData data, WarmStart wish) throws InterruptedException {
+    List<TrainingPlan> all = TrainingPlans.all(log);
+    Optional<TrainingRun> counting = data.plan().statistics();
+    Predicate<TrainingPlan> isWanted =
+        run -> counting.isPresent() && difference(run, counting.get(), false, data).isEmpty();
+    List<TrainingPlan> unused =
+        new ArrayList<>(all.stream().filter(TrainingPlan::countsRawValues).toList());
+    for (TrainingPlan run :
+        all.reversed().stream().filter(run -> !run.countsRawValues()).toList()) {
+      Optional<TrainingPlan> counted = statisticsOf(run.id(), all);
+      counted.ifPresent(unused::remove);
+      if (counting.isEmpty() || counted.filter(isWanted).isPresent()) {
+        Plan plan =
+            counting.isEmpty()
+                ? data.plan()
+                : data.planAfter(VerifiedStatistics.histograms(log, counted.orElseThrow()));
+        if (resumes(run, plan, data, wish)) {
+          return Optional.of(run.id());
+        }
+      }
+    }
+    return unused.stream()
+        .filter(isWanted)
+        .findFirst()
+        .map(run -> run.id().replaceFirst("-statistics$", ""));
+  }
+
+  /** The statistics that bear a training's name, or else the last ones before it. */
+  private static Optional<TrainingPlan> statisticsOf(String training, List<TrainingPlan> all) {
+    int place = all.stream().map(TrainingPlan::id).toList().indexOf(training);
+    return all.stream()
+        .filter(run -> run.countsRawValues() && run.precedes(training))
+        .findFirst()
+        .or(
+            () ->
+                all.subList(0, Math.max(0, place)).reversed().stream()
+                    .filter(TrainingPlan::countsRawValues)
+                    .findFirst());
+  }
+
+  private boolean resumes(TrainingPlan run, Plan plan, LocalData data, WarmStart wish) {
+    return difference(run, plan.named(run.id()), data.warmStarts(plan.definition(), wish), data)
+        .isEmpty();
   }
 
   private static UserError differs(String place, String id, String difference, String option) {
@@ -206,8 +260,7 @@ public final class Federation implements AutoCloseable {
 
   /**
    * Runs the statistics that the data need, as a coalition does, so that the log proves the columns
-   * of the training. The results go into the data's plans. Once a training has begun, they are only
-   * read.
+   * of the training. The results go into the data's plans. Finished ones are only read.
    *
    * @param training the id of the run that follows
    * @param option that names the directory of the log
@@ -220,27 +273,28 @@ public final class Federation implements AutoCloseable {
     if (wanted.isEmpty()) {
       return;
     }
-    Optional<TrainingPlan> newest = TrainingPlans.find(log, Optional.empty());
-    if (newest.map(TrainingPlan::countsRawValues).orElse(true)) {
-      String id = newest.map(TrainingPlan::id).orElse(Histograms.idBefore(training));
-      TrainingPlan run =
-          define(
-              TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build(),
-              _ -> List.of(),
-              directory + " holds",
-              option);
-      out.println("Collecting statistics from the agents ...");
-      out.flush();
-      try (RunView view = new RunView(log, run)) {
+    String id =
+        statisticsOf(training, TrainingPlans.all(log))
+            .map(TrainingPlan::id)
+            .orElse(Histograms.idBefore(training));
+    TrainingRun counting =
+        TrainingRun.newBuilder(wanted.get()).setRunId(id).setCreatedAt(Instant.now()).build();
+    Optional<TrainingPlan> existing = TrainingPlans.find(log, Optional.of(id));
+    Failures.throwIf(
+        existing.flatMap(stored -> difference(stored, counting, false, data)),
+        difference -> differs(directory + " holds", id, difference, option));
+    if (existing.isEmpty()) {
+      data.noteFor(directory, id);
+    }
+    TrainingPlan run = define(counting, _ -> List.of());
+    try (RunView view = new RunView(log, run).readHistory()) {
+      if (view.finished().isEmpty()) {
+        out.println("Collecting statistics from the agents ...");
+        out.flush();
         train(view, shares, data.link(), new PrintWriter(Writer.nullWriter()));
       }
     }
-    // A log without histograms has a run with other settings, which defining it will say.
-    for (TrainingPlan run : TrainingPlans.all(log)) {
-      if (run.countsRawValues() && run.dataSpec().equals(LogData.read(wanted.get()))) {
-        data.take(VerifiedStatistics.histograms(log, run));
-      }
-    }
+    data.take(VerifiedStatistics.histograms(log, run));
   }
 
   /** Starts the keepers with the first private run. They also serve those that follow. */

@@ -38,6 +38,7 @@ import io.coppice.run.settings.Settings;
 import io.coppice.schemas.Signatures;
 import io.coppice.schemas.TrainingRun;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
@@ -53,14 +54,22 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** The data of agents in this process, and the link over which each of them trains. */
 public final class LocalData {
 
-  /** Remembers the data of a directory's runs: they are no part of a run's definition. */
+  /**
+   * Remembers the data of a directory's first run: they are no part of a run's definition. A run
+   * that shares them in another way has a file of its own, with its id before this name.
+   */
   private static final String FILE = "data.txt";
+
+  /** The parts of {@link #toString} in which the runs of one directory may differ. */
+  private static final Pattern SHARING =
+      Pattern.compile(" shared as .*(?=, [0-9,]+ test )|, links of .*");
 
   /**
    * The options on data.
@@ -309,6 +318,11 @@ public final class LocalData {
     return facts;
   }
 
+  /** The plan that would follow from the result of the {@link Plan#statistics}. */
+  Plan planAfter(TableHistograms.Result found) {
+    return RunPlanner.plan(given, facts.with(found));
+  }
+
   /** The plan for the settings that the data were read for. */
   public Plan plan() {
     return RunPlanner.plan(given, facts());
@@ -458,12 +472,38 @@ public final class LocalData {
           option,
           directory);
     }
-    if (!before.equals(toString())) {
+    if (!SHARING
+        .matcher(before)
+        .replaceAll("")
+        .equals(SHARING.matcher(toString()).replaceAll(""))) {
       throw UserError.badInput(
           "%s holds a run with other data (%s): give the same options as then, or another %s.",
           directory, before, option);
     }
     join(name -> Federation.key(directory, name).pair());
     openLogFile.accept(directory.resolve(HostServices.LOG_FILE));
+  }
+
+  /** Remembers how a new run shares the data, if the directory's first run did it differently. */
+  void noteFor(Path directory, String run) {
+    if (difference(directory, run).isPresent()) {
+      UserError.writing(
+          "The note on the data",
+          directory.resolve(run + "." + FILE),
+          part -> Files.writeString(part, toString()));
+    }
+  }
+
+  /** Names the data of a directory's run, if they are not these, or are shared differently. */
+  Optional<String> difference(Path directory, String run) {
+    Path own = directory.resolve(run + "." + FILE);
+    try {
+      String before = Files.readString(Files.exists(own) ? own : directory.resolve(FILE));
+      return before.equals(toString())
+          ? Optional.empty()
+          : Optional.of("other data (" + before + ")");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 }

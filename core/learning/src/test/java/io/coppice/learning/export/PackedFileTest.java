@@ -108,7 +108,8 @@ class PackedFileTest {
   @ParameterizedTest
   @EnumSource(Precision.class)
   void estimatesTheUnprunedSizeFromAPrunedModel(Precision precision) {
-    assertThat(OnnxFile.unprunedSize(lenet(0.02, precision), "1"))
+    TrainedModel sparse = lenet(0.02, precision);
+    assertThat(OnnxFile.unprunedSize(sparse, sparse.layout(), "1"))
         .isCloseTo(OnnxFile.size(lenet(1, precision), "1"), within(650L));
   }
 

@@ -147,10 +147,11 @@ public final class RelayTransport implements Transport, SchemaRegistry {
    */
   public void awaitNews(BooleanSupplier stopped) {
     calm = new CountDownLatch(1);
+    String known = seen;
     try {
       Request request =
           Request.get("/v1/news/" + seen).waiting(Duration.ofSeconds(Wire.MAX_WAIT_SECONDS));
-      for (String before = seen; seen.equals(before) && !stopped.getAsBoolean(); ) {
+      while (seen.equals(known) && !stopped.getAsBoolean()) {
         seen = new String(client.ask(request, Duration.ZERO), UTF_8);
       }
     } catch (RelayException | IllegalArgumentException e) {
@@ -158,11 +159,13 @@ public final class RelayTransport implements Transport, SchemaRegistry {
     } finally {
       news.incrementAndGet();
       calm.countDown();
-      onNews.run();
+      if (!seen.equals(known)) {
+        onNews.run();
+      }
     }
   }
 
-  /** Calls the listener whenever {@link #awaitNews} returns. */
+  /** Calls the listener when there is news, and when the relay is lost or found again. */
   public void onNews(Runnable listener) {
     onNews = listener;
   }

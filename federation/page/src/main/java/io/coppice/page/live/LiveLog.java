@@ -66,11 +66,6 @@ public final class LiveLog implements AutoCloseable {
     return json;
   }
 
-  /** A run's definition. */
-  public Optional<TrainingPlan> find(String run) {
-    return runs.find(run);
-  }
-
   /** A mask: for each layer a length in four bytes, and then its encoded bitmap from the log. */
   public Optional<byte[]> mask(String run, int version) {
     return runs.maskPosition(run, version).map(position -> masks.get(run, version, position));

@@ -13,6 +13,8 @@ import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.MetricsSummary;
 import io.coppice.run.view.OpenRound;
+import io.coppice.run.view.ResultChoice;
+import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunJson;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.Silence;
@@ -173,9 +175,9 @@ final class LiveRun {
     Set<Integer> asked =
         opened.getParticipants().stream().map(numbers::get).collect(Collectors.toSet());
     for (int agent = 0; agent < agents.size(); agent++) {
-      char fate = round.attendance.fate(agent);
-      if (asked.contains(agent) && fate == Attendance.NOT_ASKED) {
-        round.attendance.set(agent, Attendance.ASKED);
+      if (round.attendance.fate(agent) == Attendance.NOT_ASKED) {
+        round.attendance.set(
+            agent, asked.contains(agent) ? Attendance.ASKED : Attendance.NOT_ASKED);
       }
     }
   }
@@ -272,6 +274,9 @@ final class LiveRun {
   /** The state of the run, with the same figures as {@code coppice run status --json}. */
   ObjectNode status() {
     ObjectNode json = RunJson.of(view, Optional.empty());
+    if (view.finished().isPresent()) {
+      leadWithDelivered(json);
+    }
     limitClasses(json);
     json.put("lastRoundNumber", run().lastRound());
     view.answers().ifPresent(open -> json.set("open", status(open)));
@@ -283,6 +288,16 @@ final class LiveRun {
     ArrayNode curve = json.putArray("curve");
     curve().forEach(curve::add);
     return json;
+  }
+
+  /** Replaces the newest score by that of the model which partners get. */
+  private void leadWithDelivered(ObjectNode status) {
+    ResultChoice choice = ResultChoice.of(view);
+    status.put("deliveredRound", choice.round());
+    choice
+        .best()
+        .flatMap(RoundProgress::verdict)
+        .ifPresent(verdict -> verdict.writeTo(status.put("evaluatedRound", verdict.round())));
   }
 
   /** Keeps only the classes with the lowest recall, because every change sends the whole status. */
@@ -364,6 +379,7 @@ final class LiveRun {
   private ObjectNode about() {
     ObjectNode about = JSON.createObjectNode();
     about.put("parameters", run().layout().size());
+    run().dataSpec().label().ifPresent(column -> about.put("label", column));
     ArrayNode layers = about.putArray("layers");
     for (ParameterTensor layer : run().layout().prunable()) {
       ArrayNode shape =

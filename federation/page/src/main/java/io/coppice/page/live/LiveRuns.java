@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.protocol.log.LogPosition;
 import io.coppice.protocol.log.LogReader.Entry;
 import io.coppice.protocol.log.RefusedRun;
-import io.coppice.run.TrainingPlan;
 import io.coppice.run.view.RunView;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -91,11 +90,6 @@ final class LiveRuns {
     return runs.values().stream()
         .flatMap(run -> run.openSince().stream())
         .reduce(newestAt, Math::min);
-  }
-
-  /** A run's definition. */
-  synchronized Optional<TrainingPlan> find(String run) {
-    return Optional.ofNullable(runs.get(run)).map(LiveRun::run);
   }
 
   /** The position of a mask in the log. */

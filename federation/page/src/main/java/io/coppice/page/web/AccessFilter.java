@@ -1,5 +1,6 @@
 package io.coppice.page.web;
 
+import io.coppice.common.Resources;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.core.annotation.Nullable;
 import io.micronaut.http.HttpRequest;
@@ -30,6 +31,8 @@ class AccessFilter {
   private static final Set<String> OWN_SITES = Set.of("same-origin", "none");
 
   private final PageAccess access;
+  private final String lockedPage = Resources.text(AccessFilter.class, "locked.html");
+  private final String lockedScript = Resources.text(AccessFilter.class, "locked.js");
 
   AccessFilter(PageAccess access) {
     this.access = access;
@@ -49,17 +52,15 @@ class AccessFilter {
       return refusal(HttpStatus.FORBIDDEN, "Other pages may not read this page.");
     }
     String given = request.getParameters().get("token");
-    if (given != null
-        && access.token().isPresent()
-        && access.admits(PageAccess.pathFor(given) + "/")) {
+    if (given != null && access.isToken(given)) {
       return HttpResponse.seeOther(URI.create(access.path() + "/"));
     }
-    if (!access.admits(request.getPath())) {
-      return refusal(
-          HttpStatus.UNAUTHORIZED,
-          "Add ?token= and the page's token to the address. Coppice makes a new one at each start, and prints the address; 'coppice host' writes it into page.txt.");
+    if (access.admits(request.getPath())) {
+      return null;
     }
-    return null;
+    return request.getPath().endsWith("/locked.js")
+        ? HttpResponse.ok(lockedScript).contentType("text/javascript")
+        : HttpResponse.unauthorized().contentType(MediaType.TEXT_HTML_TYPE).body(lockedPage);
   }
 
   private static HttpResponse<?> refusal(HttpStatus status, String sentence) {

@@ -63,7 +63,13 @@ public record PageAccess(Set<String> names, Optional<String> token) {
     return token.map(PageAccess::pathFor).orElse("");
   }
 
-  static String pathFor(String token) {
+  /** Whether an address has the token. A + that was typed into it arrives as a space. */
+  boolean isToken(String given) {
+    return token.isPresent()
+        && (admits(pathFor(given) + "/") || admits(pathFor(given.replace(' ', '+')) + "/"));
+  }
+
+  private static String pathFor(String token) {
     byte[] digest = ContentDigest.newSha256().digest(token.getBytes(StandardCharsets.UTF_8));
     return "/" + HexFormat.of().formatHex(digest, 0, 16);
   }

@@ -3,6 +3,9 @@ package io.coppice.page.web;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.coppice.audit.RunVerifier;
+import io.coppice.audit.VerdictText;
+import io.coppice.audit.Verification;
+import io.coppice.common.Diagnostic;
 import io.coppice.common.user.UserError;
 import io.coppice.page.live.LiveLog;
 import io.coppice.protocol.log.EvidenceSource;
@@ -80,10 +83,15 @@ class Proofs {
     @Override
     public void run() {
       try (EvidenceSource evidence = new KafkaEvidence(log.log())) {
-        result =
+        Verification found =
             new RunVerifier(evidence, run, RunVerifier.Options.all(), _ -> rounds.incrementAndGet())
-                .verify()
-                .json();
+                .verify();
+        VerdictText verdict = VerdictText.of(found, run, evidence, /* coversIdentities= */ true);
+        ObjectNode json = found.json().put("verdict", verdict.headline());
+        found.violation().ifPresent(fault -> json.put("reason", fault.summary()));
+        verdict.findings().forEach(json.putArray("findings")::add);
+        verdict.limits().stream().map(Diagnostic::toString).forEach(json.putArray("limits")::add);
+        result = json;
       } catch (InterruptedException | RuntimeException e) {
         result = JSON.createObjectNode().put("fault", UserError.sentence(e));
       }

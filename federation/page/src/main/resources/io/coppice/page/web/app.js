@@ -1,6 +1,7 @@
 // Shows the view in the address, and redraws it after every change.
 
-import { render } from './lib/lit/lit-html.js';
+import { html, render } from './lib/lit/lit-html.js';
+import { contactNotice, hasContact } from './contact.js';
 import { loadLibrary, painted } from './curves.js';
 import { Live } from './live.js';
 import { route } from './route.js';
@@ -13,6 +14,7 @@ const page = document.getElementById('page');
 let live;
 let due = false;
 let clock;
+let shown;
 
 /** Draws after the browser has painted, so that the first figures do not wait for pictures. */
 async function redraw() {
@@ -26,14 +28,14 @@ async function redraw() {
 /** The runs that the view shows in detail. */
 function wanted() {
   const { path, settings } = route();
-  if (path[0] === 'run') return [path[1]];
-  return path[0] === 'compare' ? (settings.get('runs') ?? '').split(',').slice(0, MAX_RUNS) : [];
+  if (path[0] === 'run') return path.slice(1, 2);
+  return path[0] === 'compare' ? (settings.get('runs') ?? '').split(',').filter(Boolean).slice(0, MAX_RUNS) : [];
 }
 
 function view() {
   const { path } = route();
-  if (path[0] === 'compare') return compareView(live);
-  if (path[0] === 'run') return path[2] === 'proof' ? proofView(live, redraw) : runView(live, redraw);
+  if (path[0] === 'compare') return compareView(live, redraw);
+  if (path[0] === 'run' && path[1]) return path[2] === 'proof' ? proofView(live, redraw) : runView(live, redraw);
   return runsView(live);
 }
 
@@ -42,19 +44,24 @@ function navigate() {
     live?.close();
     live = new Live(wanted(), redraw);
     if (wanted().length > 0) loadLibrary();
-    scrollTo(0, 0);
   }
+  const path = route().path.join('/');
+  if (shown !== undefined && shown !== path) {
+    scrollTo(0, 0);
+    page.focus({ preventScroll: true }); // the link that had the focus is about to go
+  }
+  shown = path;
   redraw();
 }
 
 function draw() {
   clearTimeout(clock);
   clock = setTimeout(redraw, 1000); // clocks go on without news
-  if (live.connected === undefined) return; // the first figures stay until there is news
+  if (!live.hasNews && hasContact()) return; // the first figures stay until there is news
   document.getElementById('first')?.remove();
   const { path } = route();
   document.title = path[1] ? `${path[1]} · Coppice` : 'Coppice';
-  render(view(), page);
+  render(html`${contactNotice()}${view()}`, page);
 }
 
 addEventListener('hashchange', navigate);

@@ -1,7 +1,12 @@
 // The live state of the log. The server first sends everything, then changes.
 
+import { regainContact } from './contact.js';
+
 const SILENCE = 12_000; // the server sends something every five seconds
-const RETRY = 1_000;
+
+
+/** The part of a version that names one start of the server. */
+let server;
 
 function emptyRun() {
   return { about: null, agents: [], names: [], rounds: new Map(), masks: new Map(), ledger: [] };
@@ -20,7 +25,7 @@ export class Live {
     this.details = new Map(wanted.map((id) => [id, emptyRun()]));
     this.refused = new Map(); // why this version cannot show a run, by its id
     this.read = 0;
-    this.connected = undefined; // not known yet
+    this.hasNews = false;
     this.version = '';
     this.onVisibility = () => (document.hidden ? this.disconnect() : this.connect());
     document.addEventListener('visibilitychange', this.onVisibility);
@@ -40,9 +45,11 @@ export class Live {
   disconnect() {
     clearTimeout(this.watch);
     this.source?.close();
+    this.source = undefined;
   }
 
   close() {
+    this.isClosed = true;
     document.removeEventListener('visibilitychange', this.onVisibility);
     this.disconnect();
   }
@@ -53,11 +60,10 @@ export class Live {
     this.watch = setTimeout(() => this.lost(), patience);
   }
 
-  lost() {
-    this.connected = false;
-    this.changed();
+  async lost() {
     this.disconnect();
-    this.watch = setTimeout(() => this.connect(), RETRY);
+    await regainContact();
+    if (!this.isClosed && !this.source && !document.hidden) this.connect();
   }
 
   take(news) {
@@ -66,7 +72,10 @@ export class Live {
       this.statuses.clear();
       this.wanted.forEach((id) => this.details.set(id, emptyRun()));
     }
-    this.connected = true;
+    const start = news.version.replace(/-\d+$/, '');
+    if (server && server !== start) dispatchEvent(new Event('restarted'));
+    server = start;
+    this.hasNews = true;
     this.version = news.version;
     this.read = news.read;
     this.fault = news.fault;
@@ -75,6 +84,12 @@ export class Live {
     news.runs.forEach((status) => this.statuses.set(status.run, status));
     Object.entries(news.details).forEach(([id, changes]) => merge(this.details.get(id), changes));
     this.changed();
+  }
+
+  /** Why a run cannot be shown; undefined if it can. */
+  whyMissing(id) {
+    if (this.statuses.has(id) && this.details.get(id).about) return undefined;
+    return this.refused.get(id) ?? this.fault ?? (this.read === 1 ? `There is no run ${id}.` : 'Reading the log …');
   }
 
   /** The server's time. */

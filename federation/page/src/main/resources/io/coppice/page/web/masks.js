@@ -1,6 +1,8 @@
 // The active weights of masks, loaded when they are first shown. A sparse layer stays a list, so a
 // huge network costs only what its active weights cost.
 
+import { request } from './contact.js';
+
 const KEPT_BYTES = 32 << 20;
 const RETRY = 2_000;
 
@@ -85,23 +87,19 @@ export function activeWeights(run, layers, mask, arrived) {
 }
 
 async function load(address, layers, key, arrived) {
-  try {
-    const response = await fetch(address);
-    if (!response.ok) throw new Error(response.statusText);
-    const active = decode(await response.arrayBuffer(), layers);
-    kept.delete(key);
-    kept.set(key, active);
-    bytes += bytesOf(active);
-    for (const [old, its] of kept) {
-      if (bytes <= KEPT_BYTES || old === key) break;
-      kept.delete(old);
-      bytes -= bytesOf(its);
-    }
-    arrived();
-  } catch {
-    setTimeout(() => {
-      kept.delete(key);
-      arrived(); // the next picture asks again
-    }, RETRY);
+  const buffer = await request(address, { as: 'arrayBuffer' });
+  if (!buffer) {
+    setTimeout(() => kept.delete(key), RETRY); // a later picture asks again: the server may still read the log
+    return;
   }
+  const active = decode(buffer, layers);
+  kept.delete(key);
+  kept.set(key, active);
+  bytes += bytesOf(active);
+  for (const [old, its] of kept) {
+    if (bytes <= KEPT_BYTES || old === key) break;
+    kept.delete(old);
+    bytes -= bytesOf(its);
+  }
+  arrived();
 }

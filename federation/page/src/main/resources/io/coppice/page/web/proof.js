@@ -2,44 +2,64 @@
 
 import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { scale } from './axis.js';
-import { choose, route } from './route.js';
+import { hasContact, request } from './contact.js';
+import { choose, chosenRound, route } from './route.js';
+import { table } from './table.js';
 import { bytes, count, decimals, percent, roundName, sentenceCase } from './text.js';
 
 const POLL = 500;
+const METHOD = 'The verification recomputes every aggregate, mask and checkpoint from the signed updates, and compares them bit for bit.';
 
 /** The newest verification and the explained round of the current run. */
 let proof = { run: null };
 
-export function proofView(live, redraw) {
-  const id = live.wanted[0];
-  const status = live.statuses.get(id);
-  const about = live.details.get(id).about;
-  if (!status || !about) return html`<main><p class="lead">Reading the log …</p></main>`;
-  if (proof.run !== id) {
-    proof = { run: id, rounds: 0, result: null, explained: null };
+// The server may show another log now.
+addEventListener('restarted', () => (proof = proof.running ? proof : { run: null }));
+
+function proofOf(run, redraw) {
+  if (proof.run !== run) {
+    proof = { run, rounds: 0, result: null, explained: null };
     follow(proof, redraw);
   }
-  const round = route().settings.get('round');
-  if (round !== null && proof.explained?.round !== Number(round)) explain(proof, Number(round), redraw);
+  return proof;
+}
+
+/** For the run's page. */
+export function failureNotice(run, redraw) {
+  const { result } = proofOf(run, redraw);
+  if (!result?.violation) return nothing;
+  return html`<p class="warning"><strong>${result.verdict}:</strong> ${result.reason} <a href=${`#/run/${run}/proof`}>Details</a></p>`;
+}
+
+export function proofView(live, redraw) {
+  const id = live.wanted[0];
+  const why = live.whyMissing(id);
+  if (why) return html`<main><p class="lead">${why}</p></main>`;
+  const status = live.statuses.get(id);
+  const { result, rounds, running } = proofOf(id, redraw);
+  const chosen = chosenRound(status.closedRounds);
+  if (chosen.round !== undefined && proof.explained?.round !== chosen.round) explain(proof, chosen.round, redraw);
+  const mark = (n) => (n < rounds ? 'holds' : n === rounds && result?.violation ? 'fails' : '');
   return html`
     <main class="proof">
       <p class="eyebrow"><a href=${`#/run/${id}`}>${id}</a></p>
       ${status.warning ? html`<p class="warning"><strong>Warning:</strong> ${status.warning}</p>` : nothing}
-      <h1>${verdict(proof)}</h1>
-      <p class="lead">${evidence(proof)}</p>
+      <div role="status">
+        <h1 class=${result && !result.holds ? 'failed' : ''}>${verdict(proof)}</h1>
+        ${result ? evidence(result, status) : html`<p class="lead">${running ? `${count(rounds, 'round')} verified so far.` : METHOD}</p>`}
+      </div>
       <svg class="rings" aria-hidden="true">
         ${Array.from({ length: status.rounds }, (_, n) => {
           const x = `${(100 * n) / status.rounds}%`;
           const width = `${70 / status.rounds}%`;
-          return svg`<rect class=${n < proof.rounds ? 'holds' : ''} x=${x} width=${width} height="100%"></rect>`;
+          return svg`<rect class=${mark(n)} x=${x} width=${width} height="100%"></rect>`;
         })}
       </svg>
       ${scale(roundName(0), roundName(status.rounds - 1))}
       <p class="next">
-        <button class="main" ?disabled=${proof.running} @click=${() => start(proof, redraw)}>
-          ${proof.running ? 'Verifying …' : proof.result ? 'Verify again' : 'Verify now'}
-        </button>
+        <button class="main" aria-disabled=${Boolean(running)} @click=${() => verify(id, redraw)}>${action(proof, status)}</button>
       </p>
+      ${result?.holds ? limits(result) : nothing}
       <section>
         <h2>Do not take this page’s word for it</h2>
         <p class="lead">
@@ -62,82 +82,99 @@ export function proofView(live, redraw) {
               <code>${status.seal}</code>.</p>`
           : nothing}
       </section>
-      ${explanation(status, round, proof.explained)}
+      ${explanation(status, chosen, proof.explained)}
     </main>
   `;
 }
 
 function verdict({ result, running }) {
-  if (running) return 'Verifying';
+  if (running) return hasContact() ? 'Verifying' : 'The verification waits for contact.';
   if (!result) return 'Was the run really trained like this?';
-  if (result.fault) return 'The run could not be verified.';
-  return result.holds ? 'The run is verified.' : 'The run is not verified.';
+  return result.fault ? 'The run could not be verified.' : `${result.verdict}.`;
 }
 
-function evidence({ result, rounds, running }) {
-  if (running) return `${count(rounds, 'round')} verified so far.`;
-  if (!result) {
-    return 'The verification recomputes every aggregate, mask and checkpoint from the signed updates, and compares them bit for bit.';
-  }
-  if (result.fault) return result.fault;
-  if (result.violation) {
-    const { topic, partition, offset, field, what } = result.violation;
-    return html`After ${count(result.rounds, 'verified round')}:
-      <code>${topic}-${partition}${offset === undefined ? '' : `@${offset}`}${field ? `, field ${field}` : ''}</code>: ${what}`;
-  }
-  return html`${count(result.rounds, 'round')}, ${count(result.updates, 'update')}, ${count(result.masks, 'mask')}:
-    recomputed from ${bytes(result.updateBytes)} of updates, bit for bit.
-    ${result.head ? html`The seal is <code>${result.head.slice(0, 16)}</code>.` : nothing}
-    ${result.junk.length ? `Ignored ${count(result.junk.length, 'junk record')} after the run’s end. The command below names the positions.` : nothing}`;
+/** What the log has gained since a verification that held; empty if nothing. */
+function unchecked(result, status) {
+  if (!result?.holds || result.finished) return '';
+  const [first, last] = [result.lastRound + 1, status.closedRounds - 1];
+  if (first > last) return status.finishedAt ? 'The run’s end has not been checked.' : '';
+  return first === last ? `Round ${last} has not been checked.` : `Rounds ${first} to ${last} have not been checked.`;
+}
+
+function action({ result, running }, status) {
+  if (running) return hasContact() ? 'Verifying …' : 'Waiting …';
+  if (!result) return 'Verify now';
+  return unchecked(result, status) ? 'Verify the rest, too' : 'Verify again';
+}
+
+function evidence(result, status) {
+  if (result.fault) return html`<p class="lead">${result.fault}</p>`;
+  const where = result.rounds < status.closedRounds ? `The check failed at round ${result.rounds}.` : '';
+  const notice = result.holds ? unchecked(result, status) : `${result.reason} ${where}`;
+  return html`
+    ${notice ? html`<p class="warning">${notice}</p>` : nothing}
+    ${result.findings.map((line) => html`<p class="lead">${line}</p>`)}
+  `;
+}
+
+function limits({ limits: lines, junk, head, finished, lastRound }) {
+  return html`
+    <ul class="limits">
+      ${lines.map((line) => html`<li>${line}</li>`)}
+      ${junk.length ? html`<li>Ignored ${count(junk.length, 'junk record')} after the run’s end. The command below names the positions.</li>` : nothing}
+      ${head ? html`<li>The verified seal ${finished ? 'of the run' : `after ${roundName(lastRound)}`} is <code>${head}</code>.</li>` : nothing}
+    </ul>
+  `;
+}
+
+/** Starts a verification, unless one is under way. */
+export async function verify(run, redraw) {
+  if (proof.run === run && proof.running) return;
+  proof = { run, rounds: 0, result: null, running: true, explained: null };
+  redraw();
+  await start(proof, redraw);
 }
 
 async function start(its, redraw) {
-  Object.assign(its, { rounds: 0, result: null, running: true });
+  const accepted = await request(`api/runs/${its.run}/proof`, { method: 'POST', as: 'text' });
+  if (accepted !== null) return follow(its, redraw);
+  Object.assign(its, { running: false, result: { fault: 'The server has not begun the verification.' } });
   redraw();
-  await fetch(`api/runs/${its.run}/proof`, { method: 'POST' });
-  follow(its, redraw);
 }
 
 /** Polls the newest verification until it ends. */
 async function follow(its, redraw) {
-  try {
-    const response = await fetch(`api/runs/${its.run}/proof`);
-    const news = await response.json();
-    its.rounds = news.rounds ?? 0;
-    its.result = news.result ?? null;
-    its.running = news.asked && !news.result;
-  } catch {
-    its.running = true; // no connection; the next try may find one
-  }
+  const { asked, rounds = 0, result = null } = (await request(`api/runs/${its.run}/proof`)) ?? {};
+  if (asked === false && its.running) return start(its, redraw); // the server has restarted meanwhile
+  Object.assign(its, { rounds, result, running: asked && !result });
   redraw();
   if (its.running && its === proof) setTimeout(() => follow(its, redraw), POLL);
 }
 
 async function explain(its, round, redraw) {
-  its.explained = { round };
-  const response = await fetch(`api/runs/${its.run}/rounds/${round}`);
-  its.explained = response.ok ? await response.json() : { round, isUnknown: true };
+  const explained = (its.explained = { round });
+  Object.assign(explained, (await request(`api/runs/${its.run}/rounds/${round}`)) ?? { isUnknown: true });
   redraw();
 }
 
-function explanation(status, round, explained) {
+function explanation(status, { round, unknown }, explained) {
   return html`
     <section>
       <h2>Explain a round</h2>
       <p class="lead">Who contributed to it, and what was pruned after it.</p>
       <p class="next">
         <label>Round
-          <input type="number" min="0" max=${status.closedRounds - 1} .value=${round ?? ''}
+          <input type="number" min="0" max=${status.closedRounds - 1} .value=${route().settings.get('round') ?? ''}
             @change=${(event) => choose({ round: event.target.value || null })} /></label>
       </p>
-      ${explained ? answer(explained) : nothing}
+      ${unknown ? html`<p class="lead">${unknown}</p>` : round === undefined ? nothing : answer(explained)}
     </section>
   `;
 }
 
 function answer(explained) {
   if (explained.facts) return facts(explained);
-  return html`<p class="lead">${explained.isUnknown ? 'This round has not finished.' : 'Reading the log …'}</p>`;
+  return html`<p class="lead">${explained.isUnknown ? 'The log cannot explain this round.' : 'Reading the log …'}</p>`;
 }
 
 function facts({ round, facts: { closing, contributions, rejections, silent }, decision }) {
@@ -146,20 +183,21 @@ function facts({ round, facts: { closing, contributions, rejections, silent }, d
       ${sentenceCase(roundName(round))} was open for ${decimals(closing.seconds, 2)} s and closed with ${count(contributions.length, 'update')}
       (<code>${closing.record}</code>).${silent.length ? ` Missed the deadline: ${silent.join(', ')}.` : ''}
     </p>
-    <div class="wide">
-      <table>
-        <thead><tr><th>agent</th><th>share</th><th>training loss</th><th>trained for</th><th>sent</th><th>record</th></tr></thead>
-        <tbody>
-          ${contributions.map(
-            (one) => html`<tr><th>${one.agent}</th><td>${percent(one.share)}</td><td>${decimals(one.trainLoss, 3)}</td>
-              <td>${decimals(one.trainSeconds, 3)} s</td><td>${one.payloadBytes === undefined ? '–' : bytes(one.payloadBytes)}</td><td><code>${one.record}</code></td></tr>`,
-          )}
-          ${rejections.map(
-            (one) => html`<tr class="rejected"><th>${one.agent}</th><td colspan="4">rejected: ${one.detail}</td><td><code>${one.record}</code></td></tr>`,
-          )}
-        </tbody>
-      </table>
-    </div>
+    ${table(
+      'Contributions',
+      ['agent', 'share', 'training loss', 'trained for', 'sent', 'record'],
+      contributions.map((one) => [
+        one.agent,
+        percent(one.share),
+        decimals(one.trainLoss, 3),
+        `${decimals(one.trainSeconds, 3)} s`,
+        one.payloadBytes === undefined ? '–' : bytes(one.payloadBytes),
+        html`<code>${one.record}</code>`,
+      ]),
+    )}
+    <ul class="trouble">
+      ${rejections.map((one) => html`<li><strong>${one.agent}</strong> was rejected (<code>${one.record}</code>): ${one.detail}</li>`)}
+    </ul>
     ${decision ? decided(decision) : html`<p class="lead">The mask did not change after it.</p>`}
   `;
 }

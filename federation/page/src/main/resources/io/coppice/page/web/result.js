@@ -1,26 +1,23 @@
 // Figures that the server computes on request, once a run has ended.
 
-const RETRY = 5_000;
+import { request } from './contact.js';
 
-/** Only those of the current run are kept. */
-let shown = { path: null };
+const results = new Map();
+addEventListener('restarted', () => results.clear()); // it may show another log now
 
-/** What has arrived so far, or a `fault`. */
-export function result(run, name, redraw) {
-  const path = `api/runs/${run}/${name}`;
-  if (shown.path !== path) load(path, name, redraw);
-  return shown;
-}
-
-async function load(path, name, redraw) {
-  const own = (shown = { path });
-  try {
-    const response = await fetch(path);
-    if (!response.ok) throw new Error(response.statusText);
-    Object.assign(own, await response.json());
-  } catch {
-    own.fault = `The ${name} cannot be loaded; retrying.`;
-    setTimeout(() => (own.path = null), RETRY);
+/** The rows of a table, with their title and note. No rows until they arrive, or if the run has none. */
+export function result(status, name, redraw) {
+  const path = `api/runs/${status.run}/${name}`;
+  if (status.state === 'finished' && !results.has(path)) {
+    results.set(path, null);
+    request(path).then((figures) => {
+      results.set(path, figures);
+      redraw();
+    });
   }
-  redraw();
+  return results.get(path) ?? { rows: [] };
 }
+
+export const ABOUT_SIZE =
+  'The given network is the one before any narrowing, cutting or pruning. ' +
+  'ONNX runtimes multiply pruned weights, too, so only a network with fewer neurons or channels is quicker there.';

@@ -9,6 +9,15 @@ export function route() {
   };
 }
 
+/** The round in the address. `unknown` says why it cannot be shown; without a round, both are undefined. */
+export function chosenRound(closedRounds) {
+  const text = route().settings.get('round');
+  if (text === null) return {};
+  if (/^\d+$/.test(text) && Number(text) < closedRounds) return { round: Number(text) };
+  const known = closedRounds > 0 ? `The closed rounds are 0 to ${closedRounds - 1}.` : 'No round is closed yet.';
+  return { unknown: `Round “${text}” cannot be shown. ${known}` };
+}
+
 /** Changes settings of the view. A null removes one. */
 export function choose(changes) {
   const { settings } = route();

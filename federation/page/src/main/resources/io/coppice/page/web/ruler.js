@@ -1,7 +1,7 @@
 // The cursor for the whole page: a scale of all rounds, with a notch where the mask changed.
 
 import { html, svg } from './lib/lit/lit-html.js';
-import { choose, route } from './route.js';
+import { choose, chosenRound, route } from './route.js';
 import { roundName } from './text.js';
 
 const PLAY_MILLIS = 12_000;
@@ -9,12 +9,27 @@ const FRAME_MILLIS = 60;
 
 let player;
 
+/** Moves the cursor of the run that is shown. */
+let step;
+
+addEventListener('keydown', (event) => {
+  const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+  const isFree = !event.altKey && !event.ctrlKey && !event.metaKey && !event.target.closest?.('input, .wide');
+  if (by && isFree && document.querySelector('.ruler')) step(by);
+});
+
 export function ruler(status, moment) {
   const last = status.lastRoundNumber;
   const place = (round) => `${(100 * round) / Math.max(1, last)}%`;
   const pick = (round) => {
     stop();
-    choose({ round: round >= moment.newest ? null : round });
+    const chosen = Math.max(0, Math.min(round, moment.newest));
+    choose({ round: chosen === moment.usual ? null : chosen });
+  };
+  step = (by) => pick((chosenRound(moment.newest + 1).round ?? moment.usual) + by);
+  const follow = () => {
+    document.querySelector('.ruler input').focus(); // this button is about to go
+    pick(moment.usual);
   };
   return html`
     <footer class="ruler">
@@ -41,8 +56,8 @@ export function ruler(status, moment) {
         />
       </div>
       <output>${roundName(moment.number)}</output>
-      <button class="follow" ?disabled=${!moment.pinned} @click=${() => pick(Infinity)}>
-        Follow the newest
+      <button class="follow" ?disabled=${!moment.pinned} @click=${follow}>
+        ${status.deliveredRound === undefined ? 'Follow the newest' : 'Show the delivered model'}
       </button>
     </footer>
   `;

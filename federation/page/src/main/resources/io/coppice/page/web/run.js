@@ -3,10 +3,13 @@
 import { html, svg, nothing } from './lib/lit/lit-html.js';
 import { repeat } from './lib/lit/directives/repeat.js';
 import { axisChoice, chosenAxis, positions, scale } from './axis.js';
-import { choose, route } from './route.js';
+import { hasContact } from './contact.js';
+import { choose, chosenRound, route } from './route.js';
 import { activeWeights } from './masks.js';
-import { result } from './result.js';
+import { failureNotice, verify } from './proof.js';
+import { ABOUT_SIZE, result } from './result.js';
 import { ruler } from './ruler.js';
+import { table } from './table.js';
 import { bytes, clock, count, decimals, judged, percent, roughly, roundName, scoreText, sentenceCase, ticks, time } from './text.js';
 import './stool.js';
 import './curves.js';
@@ -21,16 +24,15 @@ export function runView(live, redraw) {
   const id = live.wanted[0];
   const status = live.statuses.get(id);
   const run = live.details.get(id);
-  if (!status || !run.about) {
-    const why = live.refused.get(id) ?? (live.read === 1 ? `There is no run ${id}.` : 'Reading the log …');
-    return html`<main><p class="lead">${why}</p></main>`;
-  }
+  const why = live.whyMissing(id);
+  if (why) return html`<main><p class="lead">${why}</p></main>`;
   const moment = momentOf(live, status, run);
   return html`
     <main class="run">
       ${hero(live, status, run, moment, redraw)}
       ${moment.hasBegun && trains(status) ? html`${curves(status, moment)} ${prunes(status) ? layers(run, moment) : nothing}` : nothing}
-      ${status.state === 'finished' && status.density < 1 ? savings(result(id, 'savings', redraw)) : nothing}
+      ${trains(status) ? size(result(status, 'size', redraw)) : nothing}
+      ${status.density < 1 ? savings(result(status, 'savings', redraw)) : nothing}
       ${people(run, moment)} ${versions(status)}
       ${moment.hasBegun ? timeline(moment) : nothing}
       ${run.ledger.length > 0 ? ledger(run) : nothing}
@@ -44,22 +46,28 @@ function momentOf(live, status, run) {
   const numbers = [...run.rounds.keys()].sort((a, b) => a - b);
   const closed = numbers.filter((n) => run.rounds.get(n).contributors !== undefined);
   const newest = closed.at(-1) ?? 0;
-  const chosen = route().settings.get('round');
-  const pinned = chosen !== null && Number(chosen) <= newest;
-  const number = pinned ? Number(chosen) : newest;
+  const chosen = chosenRound(status.closedRounds);
+  const pinned = chosen.round !== undefined;
+  const usual = Math.max(0, status.deliveredRound ?? newest);
+  const number = chosen.round ?? usual;
+  const isDelivered = !pinned && status.deliveredRound !== undefined;
   const round = run.rounds.get(number);
   const { open } = status;
   const waiting = open && !pinned && live.now() - open.openedAt > LONG_ROUND ? open : undefined;
   const masks = [...run.masks.values()].sort((a, b) => a.version - b.version);
-  const mask = masks.findLast((one) => one.effectiveRound <= number + 1) ?? masks[0];
+  const mask = masks.findLast((one) => one.effectiveRound <= (isDelivered ? status.deliveredRound : number) + 1) ?? masks[0];
   const upToCursor = closed.filter((n) => n <= number).map((n) => run.rounds.get(n));
-  const evaluated = upToCursor.findLast((one) => one.loss != null);
+  const evaluated =
+    isDelivered && status.loss != null ? { ...status, round: status.evaluatedRound } : upToCursor.findLast((one) => one.loss != null);
   const validated = validation(status, upToCursor);
   return {
     hasBegun: closed.length > 0,
     number,
     newest,
+    usual,
     pinned,
+    isDelivered,
+    unknown: chosen.unknown,
     round,
     waiting,
     closed: closed.map((n) => run.rounds.get(n)),
@@ -105,16 +113,18 @@ function hero(live, status, run, moment, redraw) {
       <div class="words">
         <p class="eyebrow">${status.run} <span class=${`state ${standsStill(status, live.now()) ? 'stopped' : status.state}`}>${stateText(live, status)}</span></p>
         ${status.warning ? html`<p class="warning"><strong>Warning:</strong> ${status.warning}</p>` : nothing}
+        ${failureNotice(status.run, redraw)}
+        ${moment.unknown ? html`<p class="warning">${moment.unknown}</p>` : nothing}
         <h1>${headline(status, moment)}</h1>
         <div class="more">
-          <p class="lead">${sentence(live, status, moment)} ${origin(status)} ${status.note}</p>
+          <p class="lead">${sentence(live, status, moment)} ${run.about.label && trains(status) ? `It predicts the column “${run.about.label}”.` : nothing} ${origin(status)} ${status.note}</p>
           ${troubles(live, status, moment)} ${moment.hasBegun && trains(status) ? numbers(status, moment) : nothing}
           ${status.protection
             ? html`<p class="noise">${status.protection.join(' ')} <strong>In this run, ${status.spent}.</strong></p>`
             : nothing}
           ${status.withoutNoise ? html`<p class="noise">${status.withoutNoise}</p>` : nothing}
           ${moment.hasBegun
-            ? html`<p class="next"><a href=${`#/run/${status.run}/proof`}>Verify this run</a></p>`
+            ? html`<p class="next"><a href=${`#/run/${status.run}/proof`} @click=${() => verify(status.run, redraw)}>Verify this run</a></p>`
             : nothing}
         </div>
       </div>
@@ -154,7 +164,7 @@ function origin({ from, firstScore, scoreName }) {
 }
 
 function stateText(live, status) {
-  if (!live.connected && status.state !== 'finished') return 'no connection; retrying';
+  if (!hasContact() && status.state !== 'finished') return 'no connection; retrying';
   if (live.fault) return 'the log cannot be read';
   if (live.read < 1) return `reading the log, ${Math.floor(100 * live.read)}\u00a0%`;
   if (standsStill(status, live.now())) return 'stands still';
@@ -178,8 +188,12 @@ function headline(status, { evaluated, validated, scoredDensity, hasBegun }) {
 }
 
 /** Rounds are tested late or not at all, and a new mask prunes the model after its test. */
-function scoreOrigin(status, { number, mask, evaluated, validated, scoredDensity }) {
+function scoreOrigin(status, { number, mask, evaluated, validated, scoredDensity, isDelivered }) {
   const round = (evaluated ?? validated)?.round ?? number;
+  if (isDelivered) {
+    const delivered = `This is the delivered model, from ${roundName(status.deliveredRound)}.`;
+    return round === status.deliveredRound ? delivered : `${delivered} The score is from ${roundName(round)}.`;
+  }
   const share = (density) => roughly(weightsLeft(status, density));
   if (mask && share(scoredDensity) !== share(mask.density)) {
     return `This score is from ${roundName(round)}, with ${share(scoredDensity)} of the weights. ` +
@@ -199,7 +213,7 @@ function sentence(live, status, moment) {
   const after = !hasBegun || number < 0 ? '' : ` ${scoreOrigin(status, moment)}`;
   const policies = { none: prunes(status) ? 'The mask stays fixed' : 'Nothing is pruned', units: 'Pruning removes whole neurons and channels' };
   const policy = policies[status.policy] ?? `The policy ${status.policy} decides which weights are pruned`;
-  const isMoving = live.connected && !standsStill(status, live.now());
+  const isMoving = hasContact() && !standsStill(status, live.now());
   const left = status.secondsLeft >= 1 && !pinned && isMoving ? ` About ${clock(status.secondsLeft)} left.` : '';
   const train = status.state === 'finished' ? 'trained' : status.agents === 1 ? 'trains' : 'train';
   return `${count(status.agents, 'agent')} ${train} ${network}. ${policy}.${after}${left}`;
@@ -306,18 +320,25 @@ function legend({ mask, before }) {
   `;
 }
 
-function savings({ title = 'What pruning saved', rows = [], note, fault }) {
-  if (rows.length === 0 && !fault) return nothing;
+function size({ rows }) {
+  if (rows.length === 0) return nothing;
+  const cells = rows.map(({ name, texts, pruned, unpruned }) => [name, texts[0], texts[1], percent(pruned / unpruned)]);
+  return html`
+    <section>
+      <h2>Size of the delivered model</h2>
+      ${table('Size', ['', 'this model', 'given network', 'share'], cells)}
+      <p class="noise">${ABOUT_SIZE}</p>
+    </section>
+  `;
+}
+
+function savings({ title, rows, note }) {
+  if (rows.length === 0) return nothing;
   return html`
     <section>
       <h2>${title}</h2>
-      <div class="wide" tabindex="0" role="region" aria-label=${title}>
-        <table>
-          <thead><tr><td></td><th>this run</th><th>unpruned</th><th>ratio</th></tr></thead>
-          <tbody>${rows.map(({ name, texts }) => html`<tr><th>${name}</th>${texts.map((text) => html`<td>${text}</td>`)}</tr>`)}</tbody>
-        </table>
-      </div>
-      <p>${fault ?? note}</p>
+      ${table(title, ['', 'this run', 'unpruned', 'ratio'], rows.map(({ name, texts }) => [name, ...texts]))}
+      <p class="noise">${note}</p>
     </section>
   `;
 }
@@ -328,7 +349,7 @@ function curves(status, moment) {
   const axis = chosenAxis();
   const xs = positions(moment.closed, axis, status.warmStart);
   const zoom = route().settings.get('zoom')?.split('-').map(Number) ?? null;
-  const cursor = moment.pinned ? xs[moment.closed.indexOf(moment.round)] : null;
+  const cursor = moment.pinned || moment.usual < moment.newest ? xs[moment.closed.indexOf(moment.round)] : null;
   const pick = ({ detail }) => {
     const next = xs.findIndex((x) => x >= detail);
     choose({ round: next < 0 ? null : moment.closed[next].round });
@@ -366,7 +387,7 @@ function curves(status, moment) {
       </div>
       ${marks.length === 0 ? nothing : html`<p class="noise">${hasCurves ? 'Dashed lines mark outages of partners:' : 'Outages of partners:'}</p><ul class="noise">${moment.closed.flatMap((round) => round.change ?? []).slice(-MAX_CHANGES).map((text) => html`<li>${text}</li>`)}</ul>`}
       ${moment.pinned ? nothing : recall(status)}
-      ${table(status, moment.closed)}
+      ${allRounds(status, moment.closed)}
     </section>
   `;
 }
@@ -401,36 +422,26 @@ const recallBar = (share) => html`
   <div><svg aria-hidden="true"><rect width=${`${100 * share}%`} height="100%"></rect></svg>${percent(share, 0)}</div>
 `;
 
-function table(status, rounds) {
+function allRounds(status, rounds) {
   const isOpen = route().settings.has('table');
+  const ifValidated = (cell) => (status.validatesEachRound ? [cell] : []);
+  const heads = ['round', status.scoreName ?? 'accuracy', 'loss', ...ifValidated('validation error'), 'density', 'updates', 'sent', 'received', 'seconds'];
+  const cells = (round) => [
+    round.round,
+    scoreText(status.scoreName, round.score, 2),
+    decimals(round.loss, 4),
+    ...ifValidated(decimals(round.validationError, 3)),
+    percent(round.evaluatedDensity ?? round.density, 2),
+    round.contributors,
+    bytes(round.bytesUp),
+    bytes(round.bytesDown),
+    decimals(round.seconds, 2),
+  ];
   return html`
     <button aria-expanded=${isOpen} @click=${() => choose({ table: isOpen ? null : '' })}>
       ${isOpen ? 'Hide the table' : 'All rounds as a table'}
     </button>
-    ${isOpen
-      ? html`
-          <div class="wide" tabindex="0" role="region" aria-label="All rounds">
-            <table>
-              <thead>
-                <tr><th>round</th><th>${status.scoreName ?? 'accuracy'}</th><th>loss</th>${status.validatesEachRound ? html`<th>validation error</th>` : nothing}<th>density</th><th>updates</th><th>sent</th><th>received</th><th>seconds</th></tr>
-              </thead>
-              <tbody>
-                ${rounds.map(
-                  (round) => html`
-                    <tr>
-                      <th>${round.round}</th><td>${scoreText(status.scoreName, round.score, 2)}</td><td>${decimals(round.loss, 4)}</td>
-                      ${status.validatesEachRound ? html`<td>${decimals(round.validationError, 3)}</td>` : nothing}
-                      <td>${percent(round.evaluatedDensity ?? round.density, 2)}</td>
-                      <td>${round.contributors}</td><td>${bytes(round.bytesUp)}</td>
-                      <td>${bytes(round.bytesDown)}</td><td>${decimals(round.seconds, 2)}</td>
-                    </tr>
-                  `,
-                )}
-              </tbody>
-            </table>
-          </div>
-        `
-      : nothing}
+    ${isOpen ? table('All rounds', heads, rounds.map(cells)) : nothing}
   `;
 }
 

@@ -36,7 +36,7 @@ export function runsView(live) {
 }
 
 function title(runs, live) {
-  if (!live.connected) return 'No connection; retrying';
+  if (!live.hasNews) return 'Runs';
   if (live.fault) return 'The log cannot be read';
   if (live.read < 1) return `Reading the log, ${Math.floor(100 * live.read)}\u00a0%`;
   if (runs.length === 0 && live.refused.size === 0) return 'No run yet';
@@ -65,7 +65,8 @@ function row(run, now, chosen) {
   const others = chosen.filter((id) => id !== run.run);
   const density = run.evaluatedDensity ?? run.density;
   const isOlder = run.evaluatedRound < run.closedRounds - 1;
-  const scored = isOlder ? html`<br /><small>${roundName(run.evaluatedRound)}</small>` : nothing;
+  const delivered = run.evaluatedRound === run.deliveredRound ? 'delivered: ' : '';
+  const scored = isOlder ? html`<br /><small>${delivered}${roundName(run.evaluatedRound)}</small>` : nothing;
   return html`
     <li>
       <input

@@ -103,12 +103,13 @@ public final class TableReader {
   private Optional<Table> read(List<Path> files) {
     List<String> fields = fields(files);
     for (Path file : files) {
-      if (file.toString().matches("(?i).*\\.parquet")) {
-        ParquetReader.read(file, table);
-      } else if (file.toString().matches(AVRO)) {
-        AvroRows.read(file, fields, table);
-      } else {
+      boolean isParquet = file.toString().matches("(?i).*\\.parquet");
+      if (!isParquet && !file.toString().matches(AVRO)) {
         read(file, fields);
+      } else if (isRight && isParquet) {
+        ParquetReader.read(file, table);
+      } else if (isRight) {
+        AvroRows.read(file, fields, table);
       }
     }
     return isRight ? Optional.of(table.build()) : Optional.empty();
