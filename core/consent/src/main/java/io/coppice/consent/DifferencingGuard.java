@@ -302,9 +302,13 @@ public final class DifferencingGuard {
    * otherwise.
    */
   public Dataset used(Dataset data, boolean before) {
-    return history.isEmpty() && !before
-        ? data
-        : part(data, sample -> history.wasUsed(sample) == before);
+    if (!history.isEmpty()) {
+      return part(data, sample -> history.wasUsed(sample) == before);
+    }
+    // No tracked sample was used, so none has to be hashed.
+    BitSet tracked = new BitSet();
+    IntStream.of(this.data.positions()).forEach(tracked::set);
+    return before ? data.where(i -> !tracked.get(data.position(i))) : data;
   }
 
   /**
