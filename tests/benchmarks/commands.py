@@ -27,7 +27,7 @@ SIZES = "small", "large"
 
 def finished(*command: object, stdin: str = os.devnull) -> Usage:
     timed = ["time", "--format=%U %S %M", "--output=usage.txt", *map(str, command)]
-    with open(stdin) as source, open("output.txt", "w") as output:
+    with Path(stdin).open() as source, Path("output.txt").open("w") as output:
         if subprocess.call(timed, stdin=source, stdout=output, stderr=output):
             raise SystemExit(f"{command} failed:\n{Path('output.txt').read_text()[-2000:]}")
     user, system, kibibytes = map(float, Path("usage.txt").read_text().split())
@@ -49,7 +49,7 @@ def rival(words: str) -> Measure:
 def stays(rows: int, measurements: int = 14) -> pandas.DataFrame:
     """People with about two rows each, a date, three categories, measurements with gaps, and a label."""
     random = numpy.random.default_rng(rows)
-    columns = {
+    columns: dict[str, Any] = {
         "patient": [f"P{number:07}" for number in random.integers(rows // 2, size=rows)],
         "admitted": numpy.datetime_as_string(numpy.datetime64("2020-01-01") + random.integers(1800, size=rows)),
         **{f"kind_{n}": random.choice([chr(ord("a") + i) * 4 for i in range(n)], rows) for n in (2, 5, 20)},
@@ -186,8 +186,8 @@ def main() -> None:
     print("| command | seconds | rival's | ratio | MB | rival's |\n|---|---|---|---|---|---|")
     for title, pairs in sorted(found.items(), key=lambda row: row[1][-1][1][0] - row[1][-1][0][0]):
         seconds = [" → ".join(f"{pair[side][0]:.1f}" for pair in pairs) for side in (0, 1)]
-        (own, own_memory), (other, other_memory) = pairs[-1]
-        print("|", title, "|", " | ".join(seconds), f"| {own / other:.1f} | {own_memory:,.0f} | {other_memory:,.0f} |")
+        (own, own_memory), (peer, peer_memory) = pairs[-1]
+        print("|", title, "|", " | ".join(seconds), f"| {own / peer:.1f} | {own_memory:,.0f} | {peer_memory:,.0f} |")
     print("\nCPU seconds per idle minute:", kept("idle", "small", idle))
 
 
