@@ -134,7 +134,7 @@ class BadInputTest {
           --policies none --warm-start   | --policies: only prunefl has a warm start; add it, or leave the --warm options out.
           --policies prunefl,magnitude --rounds 5 | pruning.policy: Policy magnitude needs at least 6 rounds, not 5, so that the model can recover from pruning.
           --policies none,prunefl --max-size 20kB | --policies: none of them cuts to a size limit; add units, or leave the size limit out.
-          --policies units --density 0.2 | --policies: none of them uses --density
+          --policies units --density 0.2 | --policies: none of them uses --density; leave it out, or give units its size with --max-size or --max-macs.
           --accuracies 0.9,1.5           | --accuracies has 1.5; they must be above 0 and at most 1.
           --rounds 0                     | --rounds is 0; it must be a whole number of at least 1.
           """)

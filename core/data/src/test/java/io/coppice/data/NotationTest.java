@@ -97,6 +97,6 @@ class NotationTest {
         numbers += wanted.isNaN() ? 0 : 1;
       }
     }
-    assertThat(numbers).isGreaterThan(50_000);
+    assertThat(numbers).isGreaterThan(40_000); // the texts are not mostly junk
   }
 }

@@ -47,7 +47,8 @@ public final class PredictionReport {
   private final boolean hasRegions;
   private final Notes aboutPictures = new Notes();
 
-  // What write has found.
+  // The counts of the first samples. Writing fills them, so that no prediction is made twice.
+  private int counted;
   private final BitSet answered = new BitSet();
   private final PredictionMetrics metrics = new PredictionMetrics();
   private int unknown;
@@ -85,6 +86,7 @@ public final class PredictionReport {
     }
     answers = predicted.outputs();
     rows = predicted.rows();
+    data.leftOutRows().stream().forEach(_ -> metrics.add(LEFT_OUT));
   }
 
   private static Optional<ImageInput> imageInput(ModelCard card) {
@@ -111,9 +113,7 @@ public final class PredictionReport {
         "The model classifies one cropped object. It finds objects only in a --video; in a photo, mark each with --region.");
   }
 
-  /**
-   * Writes all predictions, and returns the first ten as a table for the terminal. Call it once.
-   */
+  /** Writes all predictions, and returns the first ten as a table for the terminal. */
   public TextTable write(Writer out, boolean isJson) throws IOException {
     boolean areImages = data.samples().areImages();
     boolean areWindows = rows.isPresent() && data.width() > 1;
@@ -135,7 +135,6 @@ public final class PredictionReport {
         step.advance();
         List<String> cells;
         if (leftOut.get(row)) {
-          metrics.add(LEFT_OUT);
           cells = writer.write(List.of(row + 1), LEFT_OUT);
         } else {
           int i = next++;
@@ -147,7 +146,7 @@ public final class PredictionReport {
           if (addsLabel) {
             keys.add(data.className(i));
           }
-          cells = writer.write(keys, counted(i));
+          cells = writer.write(keys, count(i));
         }
         if (row < SHOWN) {
           first.row(cells.toArray());
@@ -158,12 +157,15 @@ public final class PredictionReport {
     return first;
   }
 
-  private Prediction counted(int sample) {
+  private Prediction count(int sample) {
     Prediction prediction = predicted.get(sample);
-    metrics.add(prediction);
-    answered.set(sample, prediction.isAnswered());
-    unknown += prediction.isUnknown() ? 1 : 0;
-    dark += prediction.isDark() ? 1 : 0;
+    if (sample == counted) {
+      counted++;
+      metrics.add(prediction);
+      answered.set(sample, prediction.isAnswered());
+      unknown += prediction.isUnknown() ? 1 : 0;
+      dark += prediction.isDark() ? 1 : 0;
+    }
     return prediction;
   }
 
@@ -189,7 +191,6 @@ public final class PredictionReport {
 
   /**
    * Notes and warnings about the predictions as a whole, such as their score and signs of drift.
-   * Call it after {@link #write}.
    *
    * @param tested the model's accuracy on test data, if it is known
    */
@@ -203,8 +204,10 @@ public final class PredictionReport {
   }
 
   private List<Diagnostic> aboutAnswers(OptionalDouble tested) {
+    while (counted < data.size()) {
+      count(counted);
+    }
     Notes notes = new Notes();
-
     notes.add(metrics.summary());
     int[] labelled = Arrays.stream(answers.labelled()).filter(answered::get).toArray();
     if (labelled.length > 0) {
