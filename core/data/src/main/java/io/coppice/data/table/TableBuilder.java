@@ -213,8 +213,11 @@ public final class TableBuilder {
    * @param line its number in the file
    */
   public void addLine(long line) {
-    if (rows % CHECKED_ROWS == 0) { // check repeatedly, because text cells keep allocating
-      checkMemory(rows, targets.stream().mapToLong(Column::bytesToGrow).max().orElse(0));
+    // Check repeatedly, because text cells keep allocating. A wide table does so in fewer rows.
+    if (rows % Math.clamp(MIN_CHECKED_CELLS / (all.size() + 1), 1, CHECKED_ROWS) == 0) {
+      // All columns may double in the same row, and each then frees its old arrays.
+      var growth = targets.stream().mapToLong(Column::bytesToGrow).summaryStatistics();
+      checkMemory(rows, (growth.getSum() + Math.max(0, growth.getMax())) / 2);
     }
     lines[rows++] = line;
     position++;

@@ -102,7 +102,7 @@ class SmallHeapTest {
     Files.writeString(file("a.csv", "a.csv:1 has " + WIDE), joined(200_000, ",", i -> "g" + i));
     Files.writeString(
         file("a.csv", "a.csv" + MEMORY),
-        joined(1500, "\n", row -> joined(10_000, ",", i -> "v" + row)));
+        joined(700, "\n", row -> joined(10_000, ",", i -> "v" + row)));
     OddFiles.gzip(
         file("a.jsonl.gz", "a.jsonl.gz unpacks to more than 100 times"), "", "{}\n", 600, "");
     OddFiles.gzip(
