@@ -209,15 +209,24 @@ public record Demo(
       card.rareClasses().forEach(out::println);
       verify(log, defined);
       keepModel(tested(log, view, card, data.test()), json);
+      List<String> models =
+          TrainingPlans.all(log).stream()
+              .filter(run -> !run.countsRawValues())
+              .map(TrainingPlan::id)
+              .toList();
       if (isDetailed && !data.trainBySite().isEmpty()) {
         say("%nEach site adapts the model to its data, and trains alone for comparison ...");
-        SiteTable sites =
-            new SiteTable(log, view, data, modelFile(directory, id).resolveSibling("sites"));
+        Path kept =
+            models.indexOf(id) == 0
+                ? directory.resolve("sites")
+                : modelFile(directory, id).resolveSibling("sites");
+        SiteTable sites = new SiteTable(log, view, data, kept);
         sites.print(out);
         json.set("sites", sites.json());
       }
-      long models = TrainingPlans.all(log).stream().filter(run -> !run.countsRawValues()).count();
-      return new Outcome(defined, json, Summary.verdict(view), Assessment.of(view), models == 1);
+
+      return new Outcome(
+          defined, json, Summary.verdict(view), Assessment.of(view), models.size() == 1);
     }
   }
 
