@@ -62,6 +62,7 @@ public final class AgentProgram extends Program {
   private final PeriodicTasks tasks = new PeriodicTasks(LOG::warn);
   private Optional<AgentSlot> slot = Optional.empty();
   private Optional<InvitedAgent> invited = Optional.empty();
+  private Optional<LocalDataSource> watched = Optional.empty();
   private AgentIdentity identity;
   private PartnerData own;
   private long consideredVersion;
@@ -111,7 +112,10 @@ public final class AgentProgram extends Program {
     identity = new AgentIdentity(name, signing, ConsentPolicy.of(terms, home));
     Supplier<AgentData> reader = () -> data.read(slot.map(AgentSlot::number));
     if (home.isPresent()) {
-      own = new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));
+      var files =
+          new LocalDataSource(home.get(), data.path(), reader, note -> LOG.warn("{}", note));
+      watched = Optional.of(files);
+      own = files.chooser();
     } else {
       AgentData unchanging = reader.get();
       own = _ -> unchanging;
@@ -179,7 +183,8 @@ public final class AgentProgram extends Program {
     SharedDevice device = SharedDevice.forOneAgent();
     device.warmUp(true);
     AgentService agent = new AgentService(log, identity, runs, Workload.of(own), device, meters);
-    if (own instanceof LocalDataSource files) {
+    if (watched.isPresent()) {
+      LocalDataSource files = watched.get();
       consideredVersion = files.version();
       tasks.every(files.interval(), () -> awaitUsable(files, agent));
     }

@@ -5,24 +5,18 @@ import io.coppice.common.Figures;
 import io.coppice.common.random.SplitMix64;
 import io.coppice.common.user.DataFormatException;
 import io.coppice.common.user.UserError;
-import io.coppice.data.DataKind;
 import io.coppice.data.DataSpec;
 import io.coppice.data.Dataset;
 import io.coppice.data.Notes;
 import io.coppice.data.Preprocessing;
-import io.coppice.data.RareValueSuppression;
-import io.coppice.data.partition.ValidationSplit;
 import io.coppice.data.source.Datasets;
 import io.coppice.data.table.AllRowsErasedException;
 import io.coppice.data.table.OptionFiles;
 import io.coppice.data.table.TableSamples;
 import io.coppice.data.table.checks.LabelLeaks;
-import io.coppice.data.table.checks.SchemaSkew;
 import io.coppice.data.table.schema.ExpectedSchema;
 import io.coppice.engine.nn.Shape;
 import io.coppice.run.AgentData;
-import io.coppice.run.Disclosure;
-import io.coppice.run.TrainingPlan;
 import io.coppice.run.settings.DisclosureLimits;
 import java.io.File;
 import java.io.IOException;
@@ -34,22 +28,18 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Supplies training data from a data owner's file or directory, and reloads them when they change.
- * While the newest files are unusable, new runs get no data, because an older copy may hold rows
- * that the owner has since erased.
+ * Reads a data owner's file or directory, and reloads the data when they change. While the newest
+ * files are unusable, new runs get no data, because an older copy may hold rows that the owner has
+ * since erased.
  */
-public final class LocalDataSource implements PartnerData {
+public final class LocalDataSource {
 
   private static final int MIN = DisclosureLimits.MIN_SAMPLES;
 
@@ -72,18 +62,7 @@ public final class LocalDataSource implements PartnerData {
   private final Duration interval;
   private final Supplier<AgentData> reader;
   private final Notifier say;
-
-  /**
-   * The messages shown to the owner since the data were last read, so that later runs do not repeat
-   * them.
-   */
-  private final Set<Diagnostic> told = new HashSet<>();
-
-  /**
-   * Whether the owner must confirm the kind of its data, and {@code people: none} in data.yaml (the
-   * rows describe no people).
-   */
-  private boolean asksOwner;
+  private final SampleChooser chooser;
 
   private boolean hasIdentifier;
 
@@ -126,8 +105,8 @@ public final class LocalDataSource implements PartnerData {
    * @throws DataFormatException if the data have mistakes, or too few samples
    */
   public LocalDataSource(PartnerHome home, Path path, Notifier say) {
-    this(home, path, () -> AgentData.of(read(home, path, say)), say);
-    asksOwner = true;
+    this(() -> AgentData.of(read(home, path, say)), home, path, /* asksOwner= */ true, say);
+    readFirst();
   }
 
   /**
@@ -136,17 +115,17 @@ public final class LocalDataSource implements PartnerData {
    * @param reader reads the files at the path, now and after each change
    */
   public LocalDataSource(PartnerHome home, Path path, Supplier<AgentData> reader, Notifier say) {
-    this(reader, home, path, say);
-    stampRead = stampSeen;
-    List<String> options = OptionFiles.contents(path);
-    take(reader.get(), options);
+    this(reader, home, path, /* asksOwner= */ false, say);
+    readFirst();
   }
 
-  private LocalDataSource(Supplier<AgentData> reader, PartnerHome home, Path path, Notifier say) {
+  private LocalDataSource(
+      Supplier<AgentData> reader, PartnerHome home, Path path, boolean asksOwner, Notifier say) {
     this.reader = reader;
     this.say = say;
     this.home = home;
     this.path = path;
+    chooser = new SampleChooser(this, home, asksOwner, say);
     long start = System.nanoTime();
     stampSeen = stamp();
     interval =
@@ -158,9 +137,19 @@ public final class LocalDataSource implements PartnerData {
    * Creates a source without reading it, so that a partner can start while its data are unusable.
    */
   public static LocalDataSource unread(PartnerHome home, Path path, Notifier say) {
-    var source = new LocalDataSource(() -> AgentData.of(read(home, path, say)), home, path, say);
-    source.asksOwner = true;
-    return source;
+    return new LocalDataSource(
+        () -> AgentData.of(read(home, path, say)), home, path, /* asksOwner= */ true, say);
+  }
+
+  private void readFirst() {
+    stampRead = stampSeen;
+    List<String> options = OptionFiles.contents(path);
+    take(reader.get(), options);
+  }
+
+  /** Gives runs their samples. All runs share it, so that they do not repeat its messages. */
+  public SampleChooser chooser() {
+    return chooser;
   }
 
   /** The time between two checks for changed files. It is longer if listing them is slow. */
@@ -233,7 +222,7 @@ public final class LocalDataSource implements PartnerData {
     Dataset data = new SchemaStore(home).read(path);
     // Free the parser's large arrays now, because the JVM would otherwise grow the heap.
     ifLarge.ifPresent(_ -> System.gc());
-    Dataset usable = labelled(data);
+    Dataset usable = SampleChooser.labelled(data);
     // Enforce the minimum only before the owner has consented. Later, a failure would tell a
     // differentially private run whether the data have 49 or 50 people.
     if (usable.people() < MIN && !home.hasConsented() && home.limit().isEmpty()) {
@@ -250,32 +239,13 @@ public final class LocalDataSource implements PartnerData {
     say.info(path + ": " + Figures.count(data.size(), "sample") + columns);
     Stream<Diagnostic> leaks = LabelLeaks.in(data, data.features()).stream();
     Notes.ordered(Stream.concat(data.notes().stream(), leaks)).forEach(say);
-    tellWaiting("The next run", chosen, usable, say);
+    SampleChooser.tellWaiting("The next run", chosen, usable, say);
     // Show the schema now, because the first run that matches it is accepted without asking the
     // owner.
     if (ConsentStore.preprocessing(home).isFirstOpen()) {
       PreprocessingText.shown(new ExpectedSchema(data)).forEach(say::info);
     }
     return data;
-  }
-
-  private static Dataset labelled(Dataset data) {
-    return data.hasClasses() ? data.labelled() : data;
-  }
-
-  private static void tellWaiting(String run, Dataset chosen, Dataset all, Notifier say) {
-    if (chosen.size() < all.size()) {
-      say.info(
-          "%s uses %d of your %d samples. The rest are held back until at least %d %s change at once%s, because comparing sums could otherwise reveal one of them.",
-          run,
-          chosen.size(),
-          all.size(),
-          MIN,
-          RareValueSuppression.counted(all),
-          all.kind() == DataKind.IMAGES
-              ? " (five per class, if only the last layer is trained)"
-              : "");
-    }
   }
 
   /**
@@ -420,10 +390,6 @@ public final class LocalDataSource implements PartnerData {
         || (failure.getCause() != null && failure.getCause().getClass() == IOException.class);
   }
 
-  private boolean hasNewestOptions() {
-    return OptionFiles.contents(path).equals(optionsInUse);
-  }
-
   private boolean isUnsaved() {
     return usable().stream()
         .flatMap(data -> data.notes().stream())
@@ -439,7 +405,7 @@ public final class LocalDataSource implements PartnerData {
     writtenAt = lastWrite();
     fault = NOT_READ;
     isErased = false;
-    told.clear();
+    chooser.onNewData();
   }
 
   /**
@@ -483,6 +449,22 @@ public final class LocalDataSource implements PartnerData {
   }
 
   /**
+   * The newest data, for a run that asks for its samples.
+   *
+   * @throws DataFormatException while they are unusable, or were read with outdated options
+   */
+  synchronized AgentData newestForRun() {
+    checkRead();
+    // The new options may exclude a column that is still loaded.
+    if (!OptionFiles.contents(path).equals(optionsInUse)) {
+      throw new DataFormatException(
+          "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
+          path);
+    }
+    return newest;
+  }
+
+  /**
    * Returns the schema of the {@link #newest} data.
    *
    * @throws DataFormatException while the data are unusable
@@ -505,199 +487,5 @@ public final class LocalDataSource implements PartnerData {
     if (newest == null) {
       throw new DataFormatException("%s", fault);
     }
-  }
-
-  @Override
-  public Optional<ExpectedSchema> schemaFor(TrainingPlan run) throws InterruptedException {
-    refreshForRun();
-    return Optional.of(schema());
-  }
-
-  @Override
-  public synchronized boolean hasNewPeople() {
-    Dataset data = newest();
-    return new DifferencingGuard(home, data).used(labelled(data), false).people() >= MIN;
-  }
-
-  @Override
-  public synchronized int cohort() {
-    return new DifferencingGuard(home, newest()).cohortNumber(labelled(newest()));
-  }
-
-  /**
-   * Returns the newest data for a run. Runs with differential privacy skip the {@link
-   * DifferencingGuard}. Otherwise one new person could release 49 held-back people, which would
-   * exceed the sensitivity that the noise is calibrated for.
-   */
-  @Override
-  public synchronized AgentData samplesFor(TrainingPlan run) {
-    checkRead();
-    if (!hasNewestOptions()) { // the new options may exclude a column that is still loaded
-      throw new DataFormatException(
-          "The options for %s have changed, but are not applied yet; 'coppice data check' shows any mistake.",
-          path);
-    }
-    List<String> units = SchemaSkew.units(run.dataSpec());
-    if (!units.isEmpty()) {
-      about(run).info("It expects " + String.join(", ", units) + ".");
-    }
-    SchemaSkew.unknownWords(newest.train(), run.dataSpec()).forEach(about(run));
-    if (run.algorithm().trainsNetwork()) {
-      tellLeaks(run, newest.train());
-    }
-    boolean hasNoise = run.hasDifferentialPrivacy();
-    AgentData data = newest;
-    checkUsable(run, data.train());
-    Optional<AgentData.Split> split =
-        run.holdsOut() ? Optional.of(split(run, data.train())) : Optional.empty();
-    return new AgentData(
-        data.train(),
-        data.holdOut(),
-        fitted ->
-            hasNoise
-                ? describe(run, data.train(), fitted)
-                : choose(run, data.train(), fitted, split),
-        split);
-  }
-
-  private void checkUsable(TrainingPlan run, Dataset data) {
-    if (asksOwner && !home.covers(data.kind())) {
-      throw new DataFormatException(
-          "Your consent was for another kind of data. To extend it, run 'coppice join' in a terminal.");
-    }
-    if (asksOwner
-        && (!run.hasDifferentialPrivacy() || run.preparesNoiselessTraining())
-        && !data.grouping().noPeopleClaim().map(home::hasConfirmed).orElse(true)) {
-      throw new DataFormatException(
-          "data.yaml says 'people: none', which needs your consent. To give it, run 'coppice join' in a terminal.");
-    }
-  }
-
-  private AgentData.Split split(TrainingPlan run, Dataset data) {
-    ValidationSplit rule = SplitStore.ruleFor(run, home, data);
-    if (!rule.recognises(data)) {
-      about(run)
-          .warning(
-              "held-out-rows-lost",
-              "Your table has lost one of the columns in %s, so its held-out rows cannot be recognised, and nothing is validated. Delete that file before you begin a new series.",
-              home.file(PartnerFiles.SPLIT));
-    }
-    BitSet heldOut = rule.heldOut(data);
-    return new AgentData.Split(
-        heldOut,
-        fitted ->
-            chooseValidation(run, data, data.where(i -> heldOut.get(data.position(i))), fitted));
-  }
-
-  /**
-   * Chooses the validation samples. Their metrics are published separately, so they need their own
-   * guard against differencing attacks.
-   */
-  private synchronized Dataset chooseValidation(
-      TrainingPlan run, Dataset data, Dataset heldOut, Dataset fitted) {
-    DifferencingGuard all = DifferencingGuard.ofHeldOut(home, data, heldOut);
-    DifferencingGuard ofRuns = DifferencingGuard.ofValidated(home, data, heldOut);
-    Dataset cohort = all.choose(labelled(heldOut));
-    Dataset chosen = ofRuns.choose(all.within(fitted, cohort));
-    if (AgentData.mayValidate(chosen)) {
-      all.remember(cohort);
-      ofRuns.remember(chosen);
-      about(run)
-          .info(
-              "%,d of your samples are held out to validate the model, and never train it.",
-              fitted.size());
-    } else {
-      about(run)
-          .info(
-              "Fewer than %d of your people can validate the model, so the run has no validation scores.%s",
-              MIN,
-              chosen.size() < fitted.size()
-                  ? " Some held-out rows have changed, and others are held back with them."
-                  : "");
-    }
-    return chosen;
-  }
-
-  /**
-   * Checks for target leakage again if the run has another label than the one checked at reading.
-   */
-  private void tellLeaks(TrainingPlan run, Dataset data) {
-    Optional<String> checked = TableSamples.of(data).flatMap(TableSamples::label);
-    if (!checked.equals(run.dataSpec().label())) {
-      LabelLeaks.in(data, run.dataSpec()).forEach(about(run));
-    }
-  }
-
-  private synchronized Dataset describe(TrainingPlan run, Dataset data, Dataset fitted) {
-    if (!run.preparesNoiselessTraining()) {
-      about(run).info(fitted.aboutRecords());
-    }
-    news(data, fitted).forEach(about(run));
-    return fitted;
-  }
-
-  private synchronized Dataset choose(
-      TrainingPlan run, Dataset data, Dataset fitted, Optional<AgentData.Split> split) {
-    // First compare all labelled rows with earlier runs, whichever classes this run uses. Otherwise
-    // the operator could add a class, so that one new person looks like many.
-    DifferencingGuard all = new DifferencingGuard(home, data);
-    Dataset cohort = all.choose(labelled(data));
-    List<DifferencingGuard> ofRun = guards(run, data);
-    Optional<DifferencingGuard> ofTraining =
-        split.map(rows -> DifferencingGuard.ofTraining(home, data, rows.training(data)));
-    Dataset training =
-        ofTraining.map(guard -> guard.choose(split.get().training(cohort))).orElse(cohort);
-    Dataset chosen = DifferencingGuard.choose(ofRun, all.within(fitted, training));
-
-    if (data.personColumn().isPresent() && data.people() < MIN) {
-      about(run)
-          .warning(
-              "too-few-people",
-              "You have %d people, but a run without noise needs %d.%s",
-              data.people(),
-              MIN,
-              data.aboutPeople());
-    }
-    tellWaiting("Run " + run.id(), chosen, fitted, say);
-    if (mayTrain(run, data, chosen)) {
-      all.remember(cohort); // record the samples only if the agent will train on them
-      ofTraining.ifPresent(guard -> guard.remember(training));
-      ofRun.forEach(guard -> guard.remember(chosen));
-    }
-    return chosen;
-  }
-
-  private List<DifferencingGuard> guards(TrainingPlan run, Dataset data) {
-    List<DifferencingGuard> guards = new ArrayList<>();
-    if (run.algorithm().disclosure() == Disclosure.SUMS_BY_CLASS) {
-      guards.addAll(DifferencingGuard.byClass(home, labelled(data)));
-    }
-    guards.add(new DifferencingGuard(home, data, run.dataSpec()));
-    return guards;
-  }
-
-  private boolean mayTrain(TrainingPlan run, Dataset data, Dataset chosen) {
-    Dataset used = RareValueSuppression.protect(chosen);
-    news(data, used).forEach(about(run));
-    return RareValueSuppression.people(chosen) >= MIN
-        && DisclosureLimits.scalingFault(used, run.definition()).isEmpty();
-  }
-
-  /** Returns the notes that a run's preprocessing has added to those from reading the files. */
-  private static Stream<Diagnostic> news(Dataset read, Dataset used) {
-    return used.notes().stream()
-        .filter(note -> !read.notes().contains(note) && !SchemaSkew.isSummary(note));
-  }
-
-  /**
-   * Returns a notifier that adds the run's id to each message, and skips messages that were already
-   * shown.
-   */
-  private Notifier about(TrainingPlan run) {
-    return note -> {
-      if (told.add(note)) {
-        say.accept(note.about("Run " + run.id()));
-      }
-    };
   }
 }

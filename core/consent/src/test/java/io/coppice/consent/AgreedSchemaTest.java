@@ -131,7 +131,7 @@ class AgreedSchemaTest {
    */
   private static List<double[]> sums(
       LocalDataSource data, TrainingPlan run, TableHistograms histograms) {
-    AgentData own = data.samplesFor(run).preprocess(run);
+    AgentData own = data.chooser().samplesFor(run).preprocess(run);
     Dataset rows = histograms.preprocess(data.newest());
     double[] counts = new double[histograms.length()];
     for (int[] person : rows.records()) {
@@ -287,7 +287,7 @@ class AgreedSchemaTest {
         file, Files.readString(file, ISO_8859_1).replace(good, bad) + "\n", ISO_8859_1);
     data.refresh();
     data.refresh();
-    assertThatThrownBy(() -> data.schemaFor(run).orElseThrow().checkTitles(run.dataSpec()))
+    assertThatThrownBy(() -> data.chooser().schemaFor(run).orElseThrow().checkTitles(run.dataSpec()))
         .hasMessageContaining(why);
   }
 
@@ -411,11 +411,11 @@ class AgreedSchemaTest {
     Path options = Files.writeString(directory.resolve(name), text);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
     assertThat(said.getLast()).contains("No new run gets your data", name);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining(name);
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining(name);
 
     Files.delete(options);
     assertThat(List.of(data.refresh(), data.refresh())).containsExactly(false, true);
-    assertThat(data.samplesFor(run).train().size()).isEqualTo(60);
+    assertThat(data.chooser().samplesFor(run).train().size()).isEqualTo(60);
   }
 
   @Test

@@ -177,13 +177,13 @@ final class Clinic {
                     Optional.of(data.schema()),
                     Optional.empty(),
                     Set.of(ended),
-                    data.hasNewPeople(),
-                    data.cohort(),
+                    data.chooser().hasNewPeople(),
+                    data.chooser().cohort(),
                     today));
     if (decision instanceof ConsentDecision.Join
         && run.algorithm().trainsNetwork()
         && run.hasLayers()) {
-      var _ = data.samplesFor(run).preprocess(run); // it remembers who was used
+      var _ = data.chooser().samplesFor(run).preprocess(run); // it remembers who was used
     }
     return decision;
   }

@@ -124,16 +124,16 @@ class LocalDataSourceTest {
     TrainingPlan run = run(data, "privacy.epsilon=3");
     assertThat(data.discard("It holds erased rows.")).isTrue();
     assertThat(data.readNow()).isFalse();
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("erased rows");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("erased rows");
 
     export("another,table", 199, i -> i + ",1");
     data.readNow();
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("does not fit");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("does not fit");
 
     export(STAYS, 199, LocalDataSourceTest::stay);
     data.refresh();
     data.refresh();
-    assertThat(data.samplesFor(run).train().size()).isEqualTo(199);
+    assertThat(data.chooser().samplesFor(run).train().size()).isEqualTo(199);
   }
 
   @ParameterizedTest
@@ -171,7 +171,7 @@ class LocalDataSourceTest {
 
     export(STAYS + "," + title, 600, i -> stay(i) + "," + (i % 5 == 0 ? deleted : alive));
     data.readNow();
-    assertThat(data.samplesFor(run(data, "privacy.epsilon=3")).train().size()).isEqualTo(480);
+    assertThat(data.chooser().samplesFor(run(data, "privacy.epsilon=3")).train().size()).isEqualTo(480);
     assertThat(warnings()).anyMatch(line -> line.startsWith("Left out 120 rows that " + title));
 
     export(STAYS + "," + title, 600, i -> stay(i) + "," + deleted);
@@ -202,9 +202,9 @@ class LocalDataSourceTest {
     clinic.options("window: 8\npeople: none" + (machines < 10 ? "\ntogether: machine" : ""));
     LocalDataSource data = start();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("needs your consent");
     home.confirmNoPeople(home.claim().orElseThrow(), false);
-    Dataset used = data.samplesFor(run).preprocess(run).train();
+    Dataset used = data.chooser().samplesFor(run).preprocess(run).train();
     assertThat(RareValueSuppression.people(used)).isEqualTo(240);
     assertThat(RareValueSuppression.protect(used).size()).isEqualTo(240);
     // Noise still protects whole machines, because one more row shifts all later windows.
@@ -228,7 +228,7 @@ class LocalDataSourceTest {
     clinic.options("people: none\ntogether: patient");
     assertThat(data.readNow()).isTrue();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("needs your consent");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("needs your consent");
   }
 
   @Test
@@ -237,9 +237,9 @@ class LocalDataSourceTest {
     home.cover(Optional.of(DataKind.IMAGES));
     LocalDataSource data = start();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.samplesFor(run)).hasMessageContaining("another kind of data");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("another kind of data");
     home.cover(Optional.of(DataKind.TABLE));
-    assertThat(data.samplesFor(run).train().size()).isEqualTo(300);
+    assertThat(data.chooser().samplesFor(run).train().size()).isEqualTo(300);
   }
 
   @Test

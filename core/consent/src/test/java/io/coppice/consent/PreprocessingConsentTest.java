@@ -128,7 +128,7 @@ class PreprocessingConsentTest {
         new LocalDataSource(home("a"), file, note -> said.add(note.toString()));
     assertThat(said).noneMatch(line -> line.contains("leakage"));
     var _ =
-        unlabelled.samplesFor(
+        unlabelled.chooser().samplesFor(
             run(
                 "{label: outcome, classes: [ill, well], columns: [{kind: number, name: dose, mean: 1.5, deviation: 0.5}]}"));
     assertThat(said).anyMatch(line -> line.matches("Warning: Run .*leakage.*just dose.*"));
@@ -166,7 +166,7 @@ class PreprocessingConsentTest {
 
   private Dataset samples(Site site, TrainingPlan run) {
     decide(site, run, Optional.empty()).enforce();
-    return site.data.samplesFor(run).preprocess(run).train();
+    return site.data.chooser().samplesFor(run).preprocess(run).train();
   }
 
   @Test
@@ -177,7 +177,7 @@ class PreprocessingConsentTest {
             "{label: label, classes: [ill, well], columns: [{kind: category, name: work, values: [clerk, nurse]}]}");
     Files.writeString(directory.resolve("data.yaml"), "ignore: [work]");
     assertThat(List.of(site.data.refresh(), site.data.refresh())).containsExactly(false, true);
-    assertThat(site.data.samplesFor(run).train().features()).doesNotContain("work");
+    assertThat(site.data.chooser().samplesFor(run).train().features()).doesNotContain("work");
   }
 
   private String answer(Site data, TrainingPlan run) {

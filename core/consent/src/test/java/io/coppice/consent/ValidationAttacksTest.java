@@ -34,7 +34,7 @@ class ValidationAttacksTest {
   private AgentData prepare(IntStream people, String... settings) throws IOException {
     clinic.export(people, 0);
     TrainingPlan run = clinic.run("any", settings);
-    return clinic.data().samplesFor(run).preprocess(run);
+    return clinic.data().chooser().samplesFor(run).preprocess(run);
   }
 
   private static Set<String> names(Dataset data) {
