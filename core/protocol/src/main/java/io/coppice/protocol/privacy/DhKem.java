@@ -14,9 +14,14 @@ import javax.crypto.SecretKey;
 import org.bouncycastle.math.ec.rfc7748.X25519;
 
 /**
- * DHKEM(X25519, HKDF-SHA256) of RFC 9180, section 4.1. It gives the same secrets as the JDK's, but
- * uses Bouncy Castle's much faster X25519. Speed matters, because every round needs one secret per
- * agent and keeper.
+ * DHKEM(X25519, HKDF-SHA256) of RFC 9180, section 4.1. It uses Bouncy Castle's X25519, which is
+ * much faster than the JDK's, because every round needs one secret per agent and keeper.
+ */
+/*
+ * The JDK's DHKEM cannot replace this class, because its secrets differ if a point has its top bit
+ * set. The RFCs ignore that bit on the curve, but hash the bytes as they were sent. The JDK 25
+ * takes it as part of an encapsulation's coordinate, and drops it from the hash of a recipient's
+ * key. Clearing the bit first does not help, because that changes the hash.
  */
 final class DhKem {
 
