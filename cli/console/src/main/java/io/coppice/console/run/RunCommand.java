@@ -113,7 +113,7 @@ public final class RunCommand {
         undo ? RunAction.READMIT : RunAction.EXCLUDE,
         agent,
         (view, out) -> {
-          if (view.excluded().containsKey(agent) == undo) {
+          if (view.presence().excluded().containsKey(agent) == undo) {
             out.printf("Run %s finished before it could change its agents.%n", view.run().id());
           } else {
             out.printf(

@@ -352,12 +352,12 @@ public final class Federation implements AutoCloseable {
         checkHealth(view, agents);
         Thread.sleep(20); // they still sign their last receipts
       }
-      if (view.shortenedUpdates() > 0) {
+      if (view.presence().shortenedUpdates() > 0) {
         out.println(
             Diagnostic.warning(
                 "shortened-updates",
                 "%s had fewer training steps, to meet the deadline. A longer agents.deadline avoids that.",
-                Figures.count(view.shortenedUpdates(), "update")));
+                Figures.count(view.presence().shortenedUpdates(), "update")));
       }
     } finally {
       Thread.interrupted(); // otherwise nobody would wait for the agents

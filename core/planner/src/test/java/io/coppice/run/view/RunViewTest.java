@@ -367,7 +367,7 @@ class RunViewTest {
     answer(view, "d", 1, 60_600);
     close(view, run, state, mask, 1);
     assertThat(RunStatus.of(view).slow()).isEmpty();
-    assertThat(view.shortenedUpdates()).isOne();
+    assertThat(view.presence().shortenedUpdates()).isOne();
   }
 
   private void answer(RunView view, String agent, int round, long at) {

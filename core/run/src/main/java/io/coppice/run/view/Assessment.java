@@ -67,7 +67,7 @@ public record Assessment(Level level, String text) {
     Assessment model =
         withSize(run, ofModel(run))
             .and(Level.FINE, aboutProbes(run))
-            .and(Level.FINE, run.outages().summary().orElse(""));
+            .and(Level.FINE, run.presence().outages().summary().orElse(""));
     List<String> rounds = run.skipped().stream().map(String::valueOf).toList();
     if (rounds.isEmpty()) {
       return model;

@@ -78,7 +78,7 @@ public final class RunJson {
     ObjectNode node = of(run);
     run.stopped().ifPresent(stopped -> node.set("stopped", of(stopped)));
     ArrayNode excluded = node.putArray("excluded");
-    for (AgentExcluded agent : run.excluded().values()) {
+    for (AgentExcluded agent : run.presence().excluded().values()) {
       excluded
           .addObject()
           .put("agent", agent.getAgentId())
@@ -92,7 +92,7 @@ public final class RunJson {
     open.ifPresent(round -> node.set("openRound", of(round)));
     node.put("next", RunStatus.of(run, open.or(run::answers)).next());
     ArrayNode absent = node.putArray("absent");
-    run.absent()
+    run.presence().absent()
         .forEach(agent -> absent.add(agent.getAgentId() + " " + Absence.text(run.run(), agent)));
     ObjectNode rejections = node.putObject("rejections");
     run.rejections().forEach((reason, n) -> rejections.put(reason.name(), n));

@@ -71,9 +71,9 @@ public record RunStatus(
   /** With the open round, it also names those who have not answered in it. */
   public static RunStatus of(RunView run, Optional<OpenRound> open) {
     SortedMap<String, String> versions = new TreeMap<>();
-    run.versions()
+    run.presence().versions()
         .forEach((version, agents) -> versions.put(version, Figures.list(agents, MAX_NAMED)));
-    return new RunStatus(doing(run), missing(run), run.slow(), next(run, open), versions);
+    return new RunStatus(doing(run), missing(run), run.presence().slow(), next(run, open), versions);
   }
 
   private static String doing(RunView run) {
@@ -85,7 +85,7 @@ public record RunStatus(
         if (joined < expected) {
           yield "waits for agents: %d of %d have joined".formatted(joined, expected);
         }
-        if (!run.missingKeepers().isEmpty()) {
+        if (!run.presence().missingKeepers().isEmpty()) {
           yield "waits for its keepers";
         }
         if (run.mask().isEmpty()) {
@@ -117,23 +117,23 @@ public record RunStatus(
   private static SortedMap<String, String> missing(RunView run) {
     SortedMap<String, String> missing = new TreeMap<>();
     if (run.finished().isEmpty()) {
-      missing.putAll(run.troubles());
+      missing.putAll(run.presence().troubles());
       List<String> unjoined = neededAgents(run);
       unjoined.forEach(agent -> missing.put(agent, Absence.NOT_JOINED));
       // Nobody can join before the aggregator runs.
       if (run.standing() != RunView.Standing.DEFINED) {
         List<String> away = run.run().partnersWithout(run.agents());
-        for (String keeper : run.missingKeepers()) {
+        for (String keeper : run.presence().missingKeepers()) {
           missing.put(keeper, Absence.NOT_JOINED + (away.contains(keeper) ? "" : " as a keeper"));
         }
       }
-      run.silentKeepers()
+      run.presence().silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
-      run.absent()
+      run.presence().absent()
           .forEach(absent -> missing.put(absent.getAgentId(), Absence.text(run.run(), absent)));
       (run.run().isPrivate() ? unjoined : List.<String>of())
           .forEach(agent -> namePartner(run.run(), agent, missing));
-      for (AgentExcluded event : run.excluded().values()) {
+      for (AgentExcluded event : run.presence().excluded().values()) {
         String by = EventText.by(event.getIssuer(), event.getReason());
         missing.put(
             event.getAgentId(), "is excluded since " + Figures.round(event.getRound()) + by);
@@ -163,10 +163,10 @@ public record RunStatus(
    * then names them only when its start is overdue.
    */
   private static List<String> neededAgents(RunView run) {
-    int keys = run.agents().size() + run.missingAgents().size();
+    int keys = run.agents().size() + run.presence().missingAgents().size();
     boolean hasSpareKeys = keys > run.run().definition().getParticipation().getExpectedAgents();
     boolean onlyCounts = hasSpareKeys && !isOlder(run, TIME_TO_JOIN.multipliedBy(10));
-    return hasEnoughAgents(run) || onlyCounts ? List.of() : run.missingAgents();
+    return hasEnoughAgents(run) || onlyCounts ? List.of() : run.presence().missingAgents();
   }
 
   private static boolean isOlder(RunView run, Duration age) {
@@ -213,14 +213,14 @@ public record RunStatus(
    * definition whose network or encoding it does not know, so it cannot say that it is too old.
    */
   public static String silence(RunView run) {
-    return run.hasSilentAgents() && !neededAgents(run).isEmpty() && isOlder(run, TIME_TO_JOIN)
+    return run.presence().hasSilentAgents() && !neededAgents(run).isEmpty() && isOlder(run, TIME_TO_JOIN)
         ? "Silent agents may be offline, or too old for this run (docs/operations.md#upgrade)."
         : "";
   }
 
   /** Whether a run waits only because its agents have had no time to join. */
   public static boolean isYoung(RunView run) {
-    return run.newestRound().isEmpty() && run.absent().isEmpty() && !isOlder(run, TIME_TO_JOIN);
+    return run.newestRound().isEmpty() && run.presence().absent().isEmpty() && !isOlder(run, TIME_TO_JOIN);
   }
 
   /** Whether a private run cannot continue without somebody who is missing or late. */
@@ -331,7 +331,7 @@ public record RunStatus(
       return patience(run.run()) + " 'coppice run resume' starts it now.";
     }
     Participation participation = run.run().definition().getParticipation();
-    List<String> away = new ArrayList<>(run.missingKeepers());
+    List<String> away = new ArrayList<>(run.presence().missingKeepers());
     if (lacksPartners(run)) {
       away.addAll(neededAgents(run));
     }

@@ -28,7 +28,6 @@ import io.coppice.run.policy.UnitPruning;
 import io.coppice.run.settings.Settings;
 import io.coppice.run.validation.ValidationCurve;
 import io.coppice.schemas.AgentAbsent;
-import io.coppice.schemas.AgentExcluded;
 import io.coppice.schemas.AgentPresent;
 import io.coppice.schemas.AgentRound;
 import io.coppice.schemas.CloseReason;
@@ -50,7 +49,6 @@ import io.coppice.schemas.StopCause;
 import io.coppice.schemas.SumReceipt;
 import io.coppice.schemas.SumSkipped;
 import io.coppice.schemas.Topic;
-import io.coppice.schemas.TrustedKey;
 import io.coppice.schemas.UpdateRejected;
 import io.coppice.schemas.UpdateSubmitted;
 import io.coppice.schemas.WarmStartEffort;
@@ -60,7 +58,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -68,12 +65,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -137,36 +132,12 @@ public final class RunView implements AutoCloseable {
 
   private boolean followsSubmissions;
 
-  private final SlowAgents slow;
-  private final Outages outages;
+  private final Presence presence;
   private final ValidationCurve validation;
   private final CostModel cost;
 
   /** The newest mask; null unless the run prunes to a size limit. */
   private MaskPublished newestCut;
-
-  /**
-   * @param at the broker's timestamp of the statement, in epoch milliseconds
-   */
-  private record Absent(AgentAbsent statement, long at) {}
-
-  /** Each agent's newest statement that it does not take part. */
-  private final SortedMap<String, Absent> absent = new TreeMap<>();
-
-  /** When each agent last joined, in epoch milliseconds. */
-  private final Map<String, Long> joinedAt = new HashMap<>();
-
-  /** The exclusions in force, by agent id. */
-  private final SortedMap<String, AgentExcluded> excluded = new TreeMap<>();
-
-  /**
-   * By agent id, a phrase about its rejection or silence. It is removed when the agent contributes
-   * or joins again.
-   */
-  private final SortedMap<String, String> troubles = new TreeMap<>();
-
-  /** The version of Coppice that each agent or keeper has reported. */
-  private final Map<String, String> versions = new HashMap<>();
 
   private final SortedSet<Integer> skipped = new TreeSet<>();
   private Optional<TrainingPlan> earlier = Optional.empty();
@@ -197,10 +168,9 @@ public final class RunView implements AutoCloseable {
     this.all = all;
     this.protection = PrivacyGuarantee.of(run, all);
     this.cost = run.cost();
-    this.slow = new SlowAgents(run);
-    this.outages = new Outages(run);
     this.validation = new ValidationCurve(run);
     this.records = new RunRecords(serdes, run, new IgnoredLog());
+    this.presence = new Presence(run, records);
     this.reader = reader;
   }
 
@@ -321,59 +291,38 @@ public final class RunView implements AutoCloseable {
 
   private void take(LedgerEvent event) {
     clock.take(event);
+    presence.take(event);
     switch (event) {
       case LedgerEvent.Opened(var round) -> {
         opened = round;
-        slow.take(round);
         submissions.removeIf(submission -> submission.getRound() < round.getRound());
         newestRejections.removeIf(rejected -> rejected.getRound() < round.getRound());
       }
       case LedgerEvent.Closed(var closed) -> {
         at(closed.getRound()).contributors = closed.getContributors().size();
-        closed.getContributors().forEach(agent -> troubles.remove(agent.getAgentId()));
-        slow.take(closed, records.state().agents());
-        outages.take(closed);
         validation.take(closed);
       }
       case LedgerEvent.Rejected(var rejected) -> {
         newestRejections.add(rejected);
         at(rejected.getRound()).rejected++;
         rejections.merge(rejected.getReason(), 1, Integer::sum);
-        if (agents().contains(rejected.getAgentId())) {
-          troubles.put(
-              rejected.getAgentId(),
-              "was rejected in %s. %s"
-                  .formatted(Figures.round(rejected.getRound()), rejected.getDetail()));
-        }
       }
       case LedgerEvent.Stopped(var stop) -> {
         stopped = stop.getFinishes() ? null : stop;
         earlyEnd = stop.getFinishes() ? stop : null;
       }
       case LedgerEvent.Resumed resumed -> stopped = null;
-      case LedgerEvent.Excluded(var agent) -> {
-        troubles.remove(agent.getAgentId());
-        excluded.remove(agent.getAgentId());
-        if (!agent.getReadmitted()) {
-          excluded.put(agent.getAgentId(), agent);
-        }
-      }
       case LedgerEvent.Finished(var end) -> {
         finished = end;
         submissions.clear();
       }
       case LedgerEvent.Accepted accepted -> {}
-      case LedgerEvent.Joined(var joined) -> {
-        joinedAt.put(joined.getAgentId(), joined.getAcceptedAt().toEpochMilli());
-        troubles.remove(joined.getAgentId());
-      }
+      case LedgerEvent.Joined joined -> {}
+      case LedgerEvent.Excluded excluded -> {}
       case LedgerEvent.KeeperJoined keeper -> {}
       case LedgerEvent.Named named ->
           // The contributors are fixed, so the round now waits for the keepers to unblind the sum.
           opened = RoundOpened.newBuilder(opened).setParticipants(run.keepers(opened)).build();
-    }
-    for (String agent : silent()) {
-      troubles.put(agent, "has been silent since " + Figures.round(records.state().round()));
     }
   }
 
@@ -402,23 +351,14 @@ public final class RunView implements AutoCloseable {
       }
       case AgentRound event -> {
         Round round = at(event.getRound());
-        slow.take(event, at);
+        presence.take(event, at);
         round.reports++;
         round.trainSeconds += event.getTrainSeconds();
         round.bytesUp += event.getBytesUp();
         round.bytesDown += event.getBytesDown();
       }
-      case AgentAbsent event -> {
-        if (Absence.isGenuine(run, event)) {
-          absent.put(event.getAgentId(), new Absent(event, at));
-        }
-      }
-      case AgentPresent event -> {
-        absent.remove(event.getAgentId());
-        if (LogKeys.isName(event.getAgentId()) && event.getVersion().matches("[ -~]{1,64}")) {
-          versions.put(event.getAgentId(), event.getVersion());
-        }
-      }
+      case AgentAbsent event -> presence.take(event, at);
+      case AgentPresent event -> presence.take(event);
       case RoundValidated event -> validation.take(event);
       case SumSkipped event -> skipped.add(event.getRound());
       case LinkProbe _ -> {}
@@ -524,68 +464,14 @@ public final class RunView implements AutoCloseable {
     return records.state().seal();
   }
 
-  /** If the last ledger event ended a round, the agents that sent nothing in it. */
-  public List<String> silent() {
-    return records.state().silent();
-  }
-
-  /** A phrase for each rejected or silent agent, such as {@code has been silent since round 7}. */
-  SortedMap<String, String> troubles() {
-    return troubles;
-  }
-
-  /** A phrase for each slow agent, such as {@code trained only 40 % of the steps of round 7}. */
-  SortedMap<String, String> slow() {
-    return slow.of(agents().stream().filter(agent -> !excluded.containsKey(agent)).toList());
-  }
-
-  /** The number of accepted updates with fewer local steps than the definition asks for. */
-  public int shortenedUpdates() {
-    return slow.shortenedUpdates();
-  }
-
-  /** Agents that the definition names and that have not joined. */
-  List<String> missingAgents() {
-    List<TrustedKey> named = run.definition().getTrustedKeys();
-    return named == null
-        ? List.of()
-        : named.stream()
-            .map(TrustedKey::getAgentId)
-            .filter(agent -> !records.state().agents().containsKey(agent))
-            .toList();
-  }
-
-  /** Agents that do not take part, and have not joined since they said so. */
-  public List<AgentAbsent> absent() {
-    return absent.values().stream()
-        .filter(a -> a.at() > joinedAt.getOrDefault(a.statement().getAgentId(), Long.MIN_VALUE))
-        .map(Absent::statement)
-        .toList();
-  }
-
-  /** The agents that have each version of Coppice. */
-  SortedMap<String, List<String>> versions() {
-    return Stream.concat(agents().stream(), missingAgents().stream().filter(versions::containsKey))
-        .collect(
-            Collectors.groupingBy(
-                agent -> versions.getOrDefault(agent, "unknown"),
-                TreeMap::new,
-                Collectors.toList()));
-  }
-
-  /** Whether an expected agent has neither joined nor reported its version. */
-  boolean hasSilentAgents() {
-    return missingAgents().stream().anyMatch(agent -> !versions.containsKey(agent));
+  /** Who is absent, silent or slow. */
+  public Presence presence() {
+    return presence;
   }
 
   /** Whether the operator has moved the run's evidence out of the log. */
   public boolean isArchived() {
     return isArchived && finished != null;
-  }
-
-  /** Agents that no later round asks, by id. */
-  public SortedMap<String, AgentExcluded> excluded() {
-    return Collections.unmodifiableSortedMap(excluded);
   }
 
   /**
@@ -638,28 +524,12 @@ public final class RunView implements AutoCloseable {
                     .formatted(validation.text(score), score.round()));
   }
 
-  public Outages outages() {
-    return outages;
-  }
-
-  /** Keepers that have failed to answer in a round, and have not joined again since. */
-  List<String> silentKeepers() {
-    return records.state().progress().getSilentKeepers();
-  }
-
   /**
    * Whether the run has not begun, but has a quorum. It will start without the other partners after
    * {@code privacy.patience}.
    */
   public boolean startsWithQuorum() {
     return opened == null && records.state().couldContinue();
-  }
-
-  /** Keepers of a private run that have not joined. */
-  List<String> missingKeepers() {
-    List<String> missing = new ArrayList<>(run.keepers());
-    missing.removeAll(records.state().progress().getKeepers());
-    return missing;
   }
 
   /** Whether the open round waits for its keepers to unblind the sum. */

@@ -139,7 +139,7 @@ final class LiveRun {
       case LedgerEvent.Closed(var closed) -> close(closed, entry.timestamp());
       default -> {}
     }
-    for (String agentId : view.silent()) {
+    for (String agentId : view.presence().silent()) {
       Round round = change(view.newestRound().orElseThrow().getRound());
       round.attendance.set(numbers.get(agentId), Attendance.SILENT);
     }
@@ -411,7 +411,7 @@ final class LiveRun {
         view.round(number)
             .map(closed -> RunJson.of(view, closed))
             .orElseGet(() -> JSON.createObjectNode().put("round", number));
-    view.outages().changeIn(number).ifPresent(change -> json.put("change", change));
+    view.presence().outages().changeIn(number).ifPresent(change -> json.put("change", change));
     return json.put("mask", run().maskVersionIn(number))
         .put("openedAt", round.openedAt)
         .put("reportedAt", round.reportedAt)

@@ -54,7 +54,7 @@ public final class PlainDisplay implements RunDisplay {
       say("before round 0: %s", view.firstVerdict().get());
     }
     while (printedChanges < view.lastClosedRound()) {
-      view.outages().changeIn(++printedChanges).ifPresent(change -> say("%s", change));
+      view.presence().outages().changeIn(++printedChanges).ifPresent(change -> say("%s", change));
     }
     for (int r = printedRound + 1; r <= view.lastClosedRound(); r++) {
       if (!show(view, r)) {

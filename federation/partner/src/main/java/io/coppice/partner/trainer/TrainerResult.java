@@ -333,7 +333,7 @@ public final class TrainerResult {
               + "Nobody has published a test of it, so test it on your own data before you use it.");
     }
     if (!assessment.isWarning()) {
-      view.outages().summary().ifPresent(this::sayOnce);
+      view.presence().outages().summary().ifPresent(this::sayOnce);
     }
     PruningSavings.summary(view).ifPresent(this::sayOnce);
   }
