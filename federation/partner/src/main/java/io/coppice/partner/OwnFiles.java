@@ -38,7 +38,6 @@ final class OwnFiles implements PartnerData {
   private final OwnerMessages owner;
   private final LocalDataSource data;
   private final EventLog log;
-  private final BooleanSupplier isWithdrawn;
   private final Consumer<List<String>> rejoin;
   private final ModelCollector baseline;
 
@@ -51,11 +50,9 @@ final class OwnFiles implements PartnerData {
    * @param rejoin restarts the agent's unfinished runs after the data have changed. It receives the
    *     ids of the runs to skip, because they already have the new data
    */
-  OwnFiles(
-      LocalSetup setup, EventLog log, BooleanSupplier isWithdrawn, Consumer<List<String>> rejoin) {
+  OwnFiles(LocalSetup setup, EventLog log, Consumer<List<String>> rejoin) {
     this.setup = setup;
     this.log = log;
-    this.isWithdrawn = isWithdrawn;
     this.rejoin = rejoin;
     home = setup.home();
     owner = setup.owner();
@@ -64,22 +61,22 @@ final class OwnFiles implements PartnerData {
     baseline.onNewSamples();
   }
 
-  void watch(PeriodicTasks tasks, Rest rest) {
-    tasks.every(data.interval(), () -> takeNewData(rest));
-    tasks.every(Duration.ofSeconds(1), rest.before(this::compute));
+  void watch(PeriodicTasks tasks, Rest rest, BooleanSupplier isWithdrawn) {
+    tasks.every(data.interval(), () -> takeNewData(rest, isWithdrawn));
+    tasks.every(Duration.ofSeconds(1), rest.before(() -> compute(isWithdrawn)));
   }
 
   void onRuns(Set<String> found, Set<String> open) {
     baseline.onRuns(found, open);
   }
 
-  private void compute() {
+  private void compute(BooleanSupplier isWithdrawn) {
     if (!isWithdrawn.getAsBoolean()) {
       baseline.computeNext();
     }
   }
 
-  private void takeNewData(Rest rest) {
+  private void takeNewData(Rest rest, BooleanSupplier isWithdrawn) {
     if (isWithdrawn.getAsBoolean() || home.hasWithdrawn()) {
       home.deletePulledRows(); // an export may have finished after consent was withdrawn
       data.forget();
@@ -128,12 +125,12 @@ final class OwnFiles implements PartnerData {
 
   @Override
   public boolean hasNewPeople() {
-    return data.hasNewPeople();
+    return data.chooser().hasNewPeople();
   }
 
   @Override
   public int cohort() {
-    return data.cohort();
+    return data.chooser().cohort();
   }
 
   @Override
@@ -159,7 +156,7 @@ final class OwnFiles implements PartnerData {
         .flatMap(from -> TrainingPlans.find(log, Optional.of(from.getRun())))
         .flatMap(earlier -> LabelCheck.doubt(log, RunView.of(log, earlier), run, data.newest()))
         .ifPresent(line -> sayOnce(line.isWarning() ? line.code() : line, line));
-    return data.samplesFor(run);
+    return data.chooser().samplesFor(run);
   }
 
   /** Describes a run in one line, which may be all that the owner sees before it starts. */

@@ -3,16 +3,12 @@ package io.coppice.partner;
 import io.coppice.agent.AgentIdentity;
 import io.coppice.agent.AgentKey;
 import io.coppice.agent.AgentService;
-import io.coppice.agent.EdgeAgent;
 import io.coppice.agent.Workload;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Failures;
-import io.coppice.common.Figures;
 import io.coppice.common.LockFile;
 import io.coppice.common.user.UserError;
 import io.coppice.consent.ConsentPolicy;
-import io.coppice.consent.ConsentState;
-import io.coppice.consent.DataUse;
 import io.coppice.consent.PartnerFiles;
 import io.coppice.consent.PartnerHome;
 import io.coppice.consent.PartnerList;
@@ -21,10 +17,8 @@ import io.coppice.consent.QuorumConsent;
 import io.coppice.consent.RollbackDetector;
 import io.coppice.keeper.KeeperIdentity;
 import io.coppice.keeper.KeeperService;
-import io.coppice.partner.AdvanceAnswers.Occasion;
 import io.coppice.partner.models.ModelStore;
 import io.coppice.partner.models.SuspectModels;
-import io.coppice.partner.trainer.NamedTrainer;
 import io.coppice.partner.trainer.SuspectModelException;
 import io.coppice.partner.trainer.Trainer;
 import io.coppice.partner.trainer.TrainerResult;
@@ -34,36 +28,26 @@ import io.coppice.protocol.log.EventLog;
 import io.coppice.protocol.log.RefusedRun;
 import io.coppice.protocol.privacy.Voucher;
 import io.coppice.protocol.relay.Invitation;
-import io.coppice.protocol.relay.Membership;
 import io.coppice.protocol.relay.RelayException;
 import io.coppice.protocol.relay.RelayTransport;
 import io.coppice.protocol.relay.Traffic;
 import io.coppice.run.TrainingPlan;
 import io.coppice.run.plans.TrainingPlans;
 import io.coppice.schemas.LogKeys;
-import io.coppice.schemas.Partner;
 import io.coppice.service.PeriodicTasks;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * Runs one partner, an organisation that takes part in federated training, in this process. {@code
@@ -84,9 +68,9 @@ import org.slf4j.LoggerFactory;
 public final class PartnerNode implements AutoCloseable {
 
   /*
-   * The members are in lifecycle order. The builder locks the directory, reads the data, connects
-   * to the relay, and waits for the owner's consent. Then takePart starts the threads that follow
-   * the runs and ask further questions. The caller awaits a result, and closes the node.
+   * The members are in lifecycle order. The builder passes the options to Startup, which creates
+   * the node once the owner has consented. Then takePart starts the threads that follow the runs
+   * and ask further questions. The caller awaits a result, and closes the node.
    */
 
   private static final Duration LOOK = Duration.ofMillis(500);
@@ -123,9 +107,6 @@ public final class PartnerNode implements AutoCloseable {
    */
   private volatile boolean isCompared;
 
-  /** Whether the owner has withdrawn consent, as of the last poll. */
-  private volatile boolean isWithdrawn;
-
   /** Watches the log for rollbacks; null until {@link #takePart} is called. */
   private volatile @Nullable RollbackDetector detector;
 
@@ -133,40 +114,15 @@ public final class PartnerNode implements AutoCloseable {
   private volatile @Nullable RelayException dismissal;
 
   /**
-   * The services that are available once the relay has accepted the invitation.
-   *
-   * @param reconnect presents the invitation again. That renews the {@link Voucher}, the partner's
-   *     signature on its agent's key
-   */
-  private record Connection(
-      EventLog log,
-      Supplier<EventLog> reconnect,
-      NoiseTermsReporter terms,
-      Questions questions,
-      DataQuestions aboutData,
-      PartnerListWatcher list) {}
-
-  /**
    * Prepares a {@link PartnerNode}. Settings described as "remembered" are stored in the partner's
    * directory, and also apply to later starts. Not thread-safe.
    */
   public static final class Builder {
 
-    private final Invitation invitation;
-    private final PartnerHome home;
-    private Optional<Path> data = Optional.empty();
-    private Optional<Export> export = Optional.empty();
-    private Optional<Trainer> trainer = Optional.empty();
-    private boolean allowsOpenRuns;
-    private Optional<String> proxy = Optional.empty();
-    private final AdvanceAnswers answers = new AdvanceAnswers();
-    private Approver approver = Approver.NOBODY;
-    private Consumer<PartnerEvent> listener =
-        event -> LoggerFactory.getLogger(PartnerNode.class).info(event.text());
+    private final Startup startup;
 
     private Builder(Invitation invitation, Path directory) {
-      this.invitation = invitation;
-      this.home = new PartnerHome(invitation.partner(), directory);
+      startup = new Startup(invitation, directory);
     }
 
     /**
@@ -174,8 +130,8 @@ public final class PartnerNode implements AutoCloseable {
      * Default: the path that was used at the last start.
      */
     public Builder data(Path path) {
-      data = Optional.of(path);
-      export = Optional.empty();
+      startup.data = Optional.of(path);
+      startup.export = Optional.empty();
       return this;
     }
 
@@ -184,8 +140,8 @@ public final class PartnerNode implements AutoCloseable {
      * is meant only for Coppice's own commands.
      */
     public Builder data(Export source) {
-      data = Optional.of(source.file());
-      export = Optional.of(source);
+      startup.data = Optional.of(source.file());
+      startup.export = Optional.of(source);
       return this;
     }
 
@@ -194,7 +150,7 @@ public final class PartnerNode implements AutoCloseable {
      * PartnerNode#awaitParameters(String)} has the result.
      */
     public Builder trainer(Trainer own) {
-      trainer = Optional.of(own);
+      startup.trainer = Optional.of(own);
       return this;
     }
 
@@ -204,7 +160,7 @@ public final class PartnerNode implements AutoCloseable {
      * fail.
      */
     public Builder openRuns(boolean allowed) {
-      allowsOpenRuns = allowed;
+      startup.allowsOpenRuns = allowed;
       return this;
     }
 
@@ -213,7 +169,7 @@ public final class PartnerNode implements AutoCloseable {
      * directory. Default: {@link Approver#NOBODY}.
      */
     public Builder approver(Approver owner) {
-      approver = owner;
+      startup.approver = owner;
       return this;
     }
 
@@ -222,7 +178,7 @@ public final class PartnerNode implements AutoCloseable {
      * must not block. Default: the events are logged.
      */
     public Builder listener(Consumer<PartnerEvent> events) {
-      listener = events;
+      startup.listener = events;
       return this;
     }
 
@@ -232,7 +188,7 @@ public final class PartnerNode implements AutoCloseable {
      * @param url such as {@code http://user:password@proxy:3128}, or {@code none} to forget it
      */
     public Builder proxy(String url) {
-      proxy = Optional.of(url);
+      startup.proxy = Optional.of(url);
       return this;
     }
 
@@ -247,7 +203,7 @@ public final class PartnerNode implements AutoCloseable {
      */
     public Builder maxEpsilon(String limit) {
       PrivacyBudget.Limit.parse(limit);
-      answers.maxEpsilon = Optional.of(limit);
+      startup.answers.maxEpsilon = Optional.of(limit);
       return this;
     }
 
@@ -256,7 +212,7 @@ public final class PartnerNode implements AutoCloseable {
      * the present kind of data. Default: the owner is asked.
      */
     public Builder requireNoise(boolean isRequired) {
-      answers.requiresNoise = Optional.of(isRequired);
+      startup.answers.requiresNoise = Optional.of(isRequired);
       return this;
     }
 
@@ -266,7 +222,7 @@ public final class PartnerNode implements AutoCloseable {
      * reveal whole rows. The setting is remembered. Default: no.
      */
     public Builder trustOperator(boolean isTrusted) {
-      answers.trustsOperator = Optional.of(isTrusted);
+      startup.answers.trustsOperator = Optional.of(isTrusted);
       return this;
     }
 
@@ -276,7 +232,7 @@ public final class PartnerNode implements AutoCloseable {
      * has joined. The setting is remembered. Default: yes.
      */
     public Builder keeper(boolean runsOne) {
-      answers.runsKeeper = Optional.of(runsOne);
+      startup.answers.runsKeeper = Optional.of(runsOne);
       return this;
     }
 
@@ -289,7 +245,7 @@ public final class PartnerNode implements AutoCloseable {
      * @throws IllegalArgumentException for any other text, or a number below 3
      */
     public Builder quorum(String least) {
-      answers.quorum = Optional.of(QuorumConsent.parse(least));
+      startup.answers.quorum = Optional.of(QuorumConsent.parse(least));
       return this;
     }
 
@@ -302,7 +258,7 @@ public final class PartnerNode implements AutoCloseable {
      *     could have invented its keys
      */
     public Builder partners(Optional<Path> file) {
-      answers.partnerList = Optional.of(file);
+      startup.answers.partnerList = Optional.of(file);
       return this;
     }
 
@@ -311,38 +267,14 @@ public final class PartnerNode implements AutoCloseable {
      * has ever answered it. It does not make differential privacy optional.
      */
     public Builder confirmNoPeople() {
-      answers.confirmsNoPeople = true;
+      startup.answers.confirmsNoPeople = true;
       return this;
     }
 
     /** Answers {@link Question.OnePerPerson} with yes. It is remembered for the present data. */
     public Builder confirmOnePerPerson() {
-      answers.confirmsOnePerPerson = true;
+      startup.answers.confirmsOnePerPerson = true;
       return this;
-    }
-
-    private Optional<DataUse> trainerUse() {
-      return trainer.map(
-          own ->
-              DataUse.ofTrainer(
-                  own.hasOwnLoop(), own instanceof NamedTrainer named ? named.identity() : ""));
-    }
-
-    private boolean isKeeperOnly() {
-      return Role.KEEPER_ONLY.includes(home.partner());
-    }
-
-    private void rememberAnswers() {
-      if (isKeeperOnly()
-          && (data.isPresent()
-              || trainer.isPresent()
-              || answers.quorum.isPresent()
-              || !answers.runsKeeper.orElse(true))) {
-        throw UserError.badInput(
-            "%s is invited as a keeper without data: run 'coppice join' without --data, --quorum and --no-keeper.",
-            home.partner());
-      }
-      answers.remember(home);
     }
 
     /**
@@ -353,7 +285,7 @@ public final class PartnerNode implements AutoCloseable {
      *     does not agree
      */
     public PartnerNode start() throws InterruptedException {
-      PartnerNode node = open(/* awaitsList= */ true);
+      PartnerNode node = startup.open(/* awaitsList= */ true);
       node.takePart();
       return node;
     }
@@ -366,21 +298,7 @@ public final class PartnerNode implements AutoCloseable {
      * @return whether a run or a new partner needed an answer
      */
     public boolean answerQuestions() throws InterruptedException {
-      if (home.hasConsented() && home.isInUse()) {
-        rememberAnswers();
-        EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
-        OwnerMessages owner = new OwnerMessages(home, listener);
-        DataQuestions aboutData = new DataQuestions(home, approver, owner::mention);
-        answers.rememberForData(home, aboutData, Occasion.ANSWER);
-        boolean wasOpen = aboutData.ask();
-        return new Questions(home, log, approver, owner, aboutData)
-                .askAbout(TrainingPlans.joinable(log))
-            || wasOpen;
-      }
-      try (PartnerNode node = open(/* awaitsList= */ false)) {
-        return home.hasConsented()
-            && node.relay.questions().askAbout(TrainingPlans.joinable(node.log));
-      }
+      return startup.answerQuestions();
     }
 
     /**
@@ -393,132 +311,7 @@ public final class PartnerNode implements AutoCloseable {
      * @throws UserError if the owner has not joined, or does not agree to the members
      */
     public PartnerList writePartners(Path file, Optional<List<String>> keepers) throws IOException {
-      if (!home.hasConsented()) {
-        throw UserError.failed(
-            "You have compared no fingerprints in %s yet: run 'coppice join' in a terminal first.",
-            home.directory());
-      }
-      EventLog log = EventLog.of(home.member(invitation, proxy).cluster());
-      OwnerMessages owner = new OwnerMessages(home, listener);
-      DataQuestions aboutData = new DataQuestions(home, approver, owner::mention);
-      Set<Partner> members = new Questions(home, log, approver, owner, aboutData).agreedMembers();
-      PartnerList list =
-          UserError.reading("--keepers", () -> PartnerList.of(home.sets(), members, keepers));
-      list.write(file);
-      return list;
-    }
-
-    private PartnerNode open(boolean awaitsList) throws InterruptedException {
-      if (trainer.isPresent() ? data.isPresent() : allowsOpenRuns) {
-        throw UserError.badInput(
-            "Give either data or a trainer; only a trainer can join open runs.");
-      }
-      if (home.prepare()) {
-        listener.accept(
-            new PartnerEvent.Notice(
-                "Closed %s to other users of this machine, because its models and cached sums can reveal rows."
-                    .formatted(home.directory())));
-      }
-      LockFile lock =
-          home.lock()
-              .orElseThrow(
-                  () ->
-                      UserError.failed(
-                          "Partner %s is running already, in %s: stop it first.",
-                          home.partner(), home.directory()));
-      try {
-        return open(lock, home.member(invitation, proxy), awaitsList);
-      } catch (InterruptedException | RuntimeException e) {
-        Failures.closeQuietly(lock, "the directory's lock");
-        throw e;
-      }
-    }
-
-    private PartnerNode open(LockFile lock, Membership member, boolean awaitsList)
-        throws InterruptedException {
-      try {
-        rememberAnswers();
-        LocalSetup setup = prepare();
-        DataQuestions aboutData = new DataQuestions(home, approver, setup.owner()::mention);
-        boolean isUnread = setup.data().filter(source -> source.usable().isEmpty()).isPresent();
-        answers.rememberForData(
-            home, aboutData, isUnread ? Occasion.START_WITHOUT_DATA : Occasion.START);
-        trainerUse()
-            .filter(use -> use.reader() == DataUse.Reader.OWN_LOOP)
-            .ifPresent(aboutData::askAboutOwnLoop);
-        aboutData.ask();
-        Connection relay = connect(setup, member, aboutData);
-        var _ = relay.list().look(); // before any question that it may answer
-        if (awaitsList || home.hasConsented() || home.partnerList().isEmpty()) {
-          askForConsent(setup, relay);
-        }
-        return new PartnerNode(lock, setup, relay);
-      } catch (InterruptedException | RuntimeException e) {
-        RelayTransport.release(member.cluster());
-        throw e;
-      }
-    }
-
-    private LocalSetup prepare() throws InterruptedException {
-      OwnerMessages owner = new OwnerMessages(home, listener);
-      LocalSetup setup = LocalSetup.of(home, owner, trainer, allowsOpenRuns);
-      if (trainer.isPresent() || isKeeperOnly()) {
-        trainerUse().ifPresent(home::noteTrainer);
-        return setup;
-      }
-      return setup.withData(data, export.map(source -> new DailyExport(source, owner)));
-    }
-
-    private Connection connect(LocalSetup setup, Membership member, DataQuestions aboutData)
-        throws InterruptedException {
-      Supplier<EventLog> connection = () -> home.connect(invitation, member);
-      EventLog log = awaitRelay(connection, setup.owner()).sharingLedger();
-      NoiseTermsReporter terms = new NoiseTermsReporter(home, setup.consent(), log, setup.data());
-      terms.reportIfChanged(Set.of());
-      Questions questions = new Questions(home, log, approver, setup.owner(), aboutData);
-      return new Connection(
-          log,
-          connection,
-          terms,
-          questions,
-          aboutData,
-          new PartnerListWatcher(home, setup.owner()));
-    }
-
-    private static EventLog awaitRelay(Supplier<EventLog> connection, OwnerMessages owner)
-        throws InterruptedException {
-      for (Set<String> told = new HashSet<>(); ; Thread.sleep(Duration.ofSeconds(1))) {
-        try {
-          return connection.get();
-        } catch (UserError missing) {
-          if (!missing.mayCome()) {
-            throw missing;
-          }
-          if (told.add(missing.getMessage())) {
-            owner.mention(missing.getMessage() + " Waiting ...");
-          }
-        }
-      }
-    }
-
-    private void askForConsent(LocalSetup setup, Connection relay) throws InterruptedException {
-      Questions questions = relay.questions();
-      questions.askFirst(allowsOpenRuns, trainer.isPresent(), relay.list());
-      // A first start knows its partners only now.
-      answers
-          .quorum
-          .filter(least -> least != QuorumConsent.ALL)
-          .ifPresent(
-              least ->
-                  setup
-                      .owner()
-                      .info(
-                          setup.consent().limitQuorum(least)
-                              ? "You accept runs without noise that continue with only %d partners, so others may learn your update."
-                              : "You have said no to a quorum of %d, so only your answer in a terminal can accept it.",
-                          least));
-      trainer.ifPresent(questions::askAbout);
-      trainer.ifPresent(_ -> home.forgetData());
+      return startup.writePartners(file, keepers);
     }
   }
 
@@ -535,7 +328,7 @@ public final class PartnerNode implements AutoCloseable {
     return new Builder(Invitation.read(invitation), directory);
   }
 
-  private PartnerNode(LockFile lock, LocalSetup setup, Connection relay) {
+  PartnerNode(LockFile lock, LocalSetup setup, Connection relay) {
     this.lock = lock;
     this.setup = setup;
     this.relay = relay;
@@ -543,7 +336,7 @@ public final class PartnerNode implements AutoCloseable {
     owner = setup.owner();
     consent = setup.consent();
     log = relay.log();
-    files = setup.data().map(_ -> new OwnFiles(setup, log, () -> isWithdrawn, this::rejoin));
+    files = setup.data().map(_ -> new OwnFiles(setup, log, this::rejoin));
     Workload workload =
         new SuspectModels(home)
             .watching(files.map(Workload::of).or(setup::trainer).orElse(NO_DATA), owner);
@@ -563,17 +356,25 @@ public final class PartnerNode implements AutoCloseable {
     rest = new Rest(home.directory(), Rest.AWAKE, Rest.LONGEST);
   }
 
+  /** Asks about the runs that could be joined now, and returns whether an answer was needed. */
+  boolean askAboutRuns() throws InterruptedException {
+    return relay.questions().askAbout(TrainingPlans.joinable(log));
+  }
+
   private void takePart() {
-    noteWithdrawal();
+    RunWatcher runs = new RunWatcher(setup, agent, keeper, files, rest);
+    runs.noteWithdrawal();
     RelayTransport.of(log.cluster()).onReconnection(owner::mention);
     RelayTransport.of(log.cluster()).onProgress(owner::progress);
     RelayTransport.of(log.cluster()).onNews(rest::wake);
-    tasks.every(LOOK, rest.before(new RunWatcher()));
-    tasks.every(Duration.ofSeconds(2), rest.before(new QuestionWatcher()));
+    tasks.every(LOOK, rest.before(runs));
+    QuestionWatcher questions =
+        new QuestionWatcher(relay, consent, keeper, runs::openRuns, this::renewVoucher);
+    tasks.every(Duration.ofSeconds(2), rest.before(questions));
     tasks.every(Duration.ofSeconds(2), relay.list()::look);
-    tasks.every(LOOK, rest.before(() -> relay.terms().reportIfChanged(openRuns())));
+    tasks.every(LOOK, rest.before(() -> relay.terms().reportIfChanged(runs.openRuns())));
     tasks.every(Duration.ofHours(1), this::renewVoucher);
-    files.ifPresent(own -> own.watch(tasks, rest));
+    files.ifPresent(own -> own.watch(tasks, rest, runs::isWithdrawn));
     detector = new RollbackDetector(consent, log, owner, this::startOver);
     owner.startKeepingNews();
   }
@@ -594,171 +395,6 @@ public final class PartnerNode implements AutoCloseable {
 
   private void rejoin(List<String> upToDate) {
     agent.rejoin(upToDate);
-  }
-
-  /**
-   * Reports changes in the runs' status to the owner. When consent or the privacy budget changes,
-   * it lets the agent reconsider the runs that it has refused.
-   */
-  private final class RunWatcher implements Runnable {
-
-    private Answers answers = answers();
-    private Set<String> open = Set.of();
-    private Set<PartnerEvent> told = Set.of();
-
-    @Override
-    public void run() {
-      Set<PartnerEvent> now = situation();
-      now.stream().filter(Predicate.not(told::contains)).forEach(owner::tell);
-      told = now;
-      Answers newest = answers();
-      Set<String> found = Set.copyOf(agent.runs());
-      Set<String> stillOpen = openRuns();
-      if (!stillOpen.isEmpty()) {
-        rest.wake();
-      }
-      // A run that ends early gives back a part of the privacy budget.
-      boolean mayHaveBudget = !stillOpen.containsAll(open) && home.limit().isPresent();
-      open = stillOpen;
-      if (newest.consent.terms().requiresNoise() && !answers.consent.terms().requiresNoise()) {
-        agent.rejoin(List.of()); // runs without noise that have begun now need an exception
-      }
-      if (!newest.equals(answers) || mayHaveBudget) {
-        answers = newest;
-        noteWithdrawal();
-        agent.reconsider();
-      }
-      files.ifPresent(own -> own.onRuns(found, stillOpen));
-    }
-  }
-
-  private void noteWithdrawal() {
-    boolean before = isWithdrawn;
-    isWithdrawn = consent.state().isWithdrawn();
-    if (isWithdrawn && !before) {
-      agent.rejoin(List.of()); // also stops a round that is being trained
-      owner.accept(
-          Diagnostic.info("You have withdrawn your consent, so no run uses your data any more."));
-      List<Path> personal = new ModelStore(home).personalFiles();
-      if (!personal.isEmpty()) {
-        owner.accept(
-            Diagnostic.warning(
-                "personal-models-remain",
-                "These personal models still hold your rows: %s. 'coppice join --withdraw' offers to delete them.",
-                Figures.list(personal, personal.size())));
-      }
-    }
-  }
-
-  private record Answers(
-      ConsentPolicy.Answers consent, boolean describesNoPeople, boolean coversData) {}
-
-  private Answers answers() {
-    return new Answers(
-        consent.answers(),
-        home.describesNoPeople(),
-        home.dataKind().stream().allMatch(home::covers));
-  }
-
-  private Set<PartnerEvent> situation() {
-    Set<PartnerEvent> now = new LinkedHashSet<>();
-    Stream.of(
-            agent.reportedRefusals(),
-            keeper.reportedRefusals(),
-            agent.faults(),
-            keeper.faults(),
-            agent.slowness())
-        .flatMap(List::stream)
-        .forEach(line -> now.add(new PartnerEvent.Problem(line)));
-    // A question is no problem until it stays unanswered, and Questions then says so.
-    consent
-        .raisedQuestions()
-        .forEach(open -> now.remove(new PartnerEvent.Problem(open.why().sentence())));
-    agent.waiting().forEach(line -> now.add(new PartnerEvent.Notice(line)));
-    for (var run : setup.device().memory().open().entrySet()) {
-      String need = "Run %s needs about %s MB of memory.".formatted(run.getKey(), run.getValue());
-      now.add(new PartnerEvent.Detail(need));
-    }
-    agent.phases().forEach((run, phase) -> event(run, phase).ifPresent(now::add));
-    return now;
-  }
-
-  private static Optional<PartnerEvent> event(String run, EdgeAgent.Phase phase) {
-    return switch (phase) {
-      case MEASURING, CATCHING_UP -> Optional.of(new PartnerEvent.Joined(run));
-      case WAITING_FOR_ROUND, TRAINING -> Optional.of(new PartnerEvent.Training(run));
-      case FINISHED -> Optional.of(new PartnerEvent.Finished(run));
-      case WAITING_FOR_RUN, STOPPED, REFUSED -> Optional.empty();
-    };
-  }
-
-  /**
-   * The ids of the unfinished runs. They include runs that do not use this partner's keeper, and
-   * runs that wait for the owner's consent.
-   */
-  private Set<String> openRuns() {
-    var phases = agent.phases();
-    phases.values().removeIf(EdgeAgent.Phase.FINISHED::equals);
-    Set<String> open = new HashSet<>(phases.keySet());
-    open.addAll(keeper.activeRunIds());
-    return open;
-  }
-
-  /** Everything whose change can lead to a new question for the owner. */
-  private record QuestionCauses(
-      List<String> invited,
-      Set<String> openRuns,
-      Set<String> refusedByKeeper,
-      ConsentState consent,
-      Set<ConsentPolicy.RaisedQuestion> raised) {}
-
-  /**
-   * Asks the owner new consent questions. Finding them takes several requests to the relay, so it
-   * looks only when the {@link QuestionCauses} have changed.
-   */
-  private final class QuestionWatcher implements Runnable {
-
-    private @Nullable QuestionCauses askedAbout;
-
-    /**
-     * Caches the relay's list of partners until the counter {@link RelayTransport#news} changes.
-     */
-    private List<String> invited = List.of();
-
-    private long invitedAt = -1;
-
-    @Override
-    public void run() {
-      relay.aboutData().ask();
-      try {
-        Set<String> open = openRuns();
-        long news = RelayTransport.of(log.cluster()).news();
-        if (news != invitedAt) {
-          invited = relay.questions().invited();
-          invitedAt = news;
-        }
-        QuestionCauses now =
-            new QuestionCauses(
-                invited,
-                open,
-                open.stream().filter(keeper::refuses).collect(Collectors.toSet()),
-                consent.state(),
-                consent.raisedQuestions());
-        if (!now.equals(askedAbout)) {
-          relay
-              .questions()
-              .askAbout(
-                  TrainingPlans.joinable(log).stream()
-                      .filter(run -> open.contains(run.id()))
-                      .toList());
-          askedAbout = now;
-        }
-      } catch (RelayException e) {
-        renewVoucher(); // shows whether this partner is still invited
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
-    }
   }
 
   private void renewVoucher() {
