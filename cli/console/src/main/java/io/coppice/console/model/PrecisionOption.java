@@ -40,13 +40,14 @@ final class PrecisionOption {
       return;
     }
     if (demo.isPresent()) {
-      ModelOption.keptBy(demo.get(), card).ifPresent(card::copyRoundingTest);
+      ModelOption.keptBy(demo.get(), card)
+          .ifPresent(kept -> card.scores().copyRoundingTest(kept.scores()));
       return;
     }
     try {
       Coalition.find(Path.of(Coalition.DEFAULT_DIRECTORY))
           .flatMap(coalition -> coalition.testData(card.model().run()))
-          .ifPresent(path -> card.testRounding(testData(path, card.model())));
+          .ifPresent(path -> card.scores().testRounding(testData(path, card.model())));
     } catch (IllegalArgumentException e) {
       out.println(
           Diagnostic.warning(

@@ -431,7 +431,7 @@ public final class PredictCommand extends Subcommand {
           file.ifPresent(_ -> first.print(out));
         });
     if (areDelivered()) {
-      report.notes(model.card().accuracy()).forEach(err::println);
+      report.notes(model.card().scores().accuracy()).forEach(err::println);
     }
   }
 

@@ -137,7 +137,7 @@ public final class ResultCommand extends Subcommand {
               .verified("The whole run was recomputed from its signed updates.");
       verified.origin().ifPresent(text -> card.warn(Diagnostic.warning("unverified-start", text)));
       verdict.mark(card);
-      Optional<String> score = own.map(samples -> card.testOn(samples, false));
+      Optional<String> score = own.map(samples -> card.scores().testOn(samples, false));
       if (own.isEmpty()) {
         PrecisionOption.testRounding(card, log.directory(), out);
       }
@@ -148,7 +148,7 @@ public final class ResultCommand extends Subcommand {
           model.mask().density() < 1 ? "pruned " : "",
           model.round() < 0 ? "which the run began with" : "after round " + model.round(),
           view.size(model.mask().density()));
-      card.rounding().ifPresent(out::println);
+      card.scores().rounding().ifPresent(out::println);
       best.flatMap(RoundProgress::verdict)
           .ifPresent(
               test ->
@@ -171,9 +171,9 @@ public final class ResultCommand extends Subcommand {
       run.algorithm().remarks(run, model).forEach(remark -> out.println(remark.text()));
       score.ifPresent(
           text -> out.printf("On %s: %s. This score stays on your machine.%n", data, text));
-      card.roundingLoss().ifPresent(out::println);
+      card.scores().roundingLoss().ifPresent(out::println);
       PrecisionOption.overSizeLimit(card, file).ifPresent(out::println);
-      card.rareClasses().forEach(out::println);
+      card.scores().rareClasses().forEach(out::println);
       assess(view);
     }
   }

@@ -206,7 +206,7 @@ public record Demo(
       ObjectNode json = summary.json(view, data.toString());
       ModelCard card = ModelCard.of(model, log, view).rounded();
       defined.algorithm().remarks(defined, model).forEach(remark -> out.println(remark.text()));
-      card.rareClasses().forEach(out::println);
+      card.scores().rareClasses().forEach(out::println);
       verify(log, defined);
       keepModel(tested(log, view, card, data.test()), json);
       List<String> models =
@@ -301,11 +301,11 @@ public record Demo(
 
   private ModelCard tested(EventLog log, RunView view, ModelCard card, Dataset test) {
     if (!card.hasSolvedHead()) {
-      card.testRounding(test);
+      card.scores().testRounding(test);
       return card;
     }
     try {
-      card.testOn(test, true);
+      card.scores().testOn(test, true);
       return RunModels.sum(card.model().round(), log, view.run())
           .map(sum -> card.knowing(view.run(), sum, test, true))
           .orElse(card);
@@ -321,8 +321,8 @@ public record Demo(
     Path file = modelFile(directory, card.model().run());
     try {
       out.println(card.needs());
-      card.rounding().ifPresent(out::println);
-      card.roundingLoss().ifPresent(out::println);
+      card.scores().rounding().ifPresent(out::println);
+      card.scores().roundingLoss().ifPresent(out::println);
       Files.createDirectories(file.getParent());
       card.write(file);
       json.put("onnxBytes", Files.size(file))

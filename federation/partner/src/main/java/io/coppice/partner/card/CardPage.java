@@ -128,7 +128,7 @@ final class CardPage {
         new Fact("Date", card.path("trained").asText().replaceFirst("T.*", "")),
         new Fact("Network", blend + card.path("network").asText() + ", " + parameters),
         size(card),
-        new Fact("Size limit", ModelCard.sizeLimit(card).options()),
+        new Fact("Size limit", Needs.sizeLimit(card).options()),
         new Fact("Narrowing", card.path("narrowing").asText()),
         new Fact("File size", Figures.bytes(card.path("bytes").asLong())),
         new Fact("Rounding", Rounding.describe(card).orElse("")),
@@ -144,7 +144,7 @@ final class CardPage {
                 : ""),
         new Fact(
             "Time per answer",
-            ModelCard.latency(card)
+            Needs.latency(card)
                 .map(time -> time + " or less with Coppice, on the machine that wrote this card")
                 .orElse("")),
         new Fact("Remarks", card.path("assessment").asText()));

@@ -112,7 +112,7 @@ record ExportCheck(PartnerHome home, String series) {
         && judge().data().classes().containsAll(model.data().classes())) {
       return;
     }
-    double validationError = common.json().path("validationError").asDouble(0);
+    double validationError = common.trackRecord().validationError();
     Reference reference =
         new Reference(
             train.size(),

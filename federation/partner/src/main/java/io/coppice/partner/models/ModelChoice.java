@@ -2,7 +2,6 @@ package io.coppice.partner.models;
 
 import static io.coppice.common.Preconditions.unless;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.coppice.common.Diagnostic;
 import io.coppice.common.Figures;
 import io.coppice.common.user.DataFormatException;
@@ -16,6 +15,7 @@ import io.coppice.learning.export.OnnxFile;
 import io.coppice.learning.export.Predictions;
 import io.coppice.learning.export.TrainedModel;
 import io.coppice.partner.card.ModelCard;
+import io.coppice.partner.card.TrackRecord;
 import io.coppice.run.Skill;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -136,11 +136,12 @@ record ModelChoice(
         why -> say.info("Skipped testing %s on your data, because %s", common.model().run(), why));
     boolean canCompare = doubt.isEmpty();
     if (canCompare) {
-      test(common, own, offered.on(own), isUnseen);
+      common.scores().testAtPartner(own, offered.on(own), isUnseen);
     }
     // The run has trained on the damaged export, and its own tests may not show the harm.
     boolean waits = !canCompare && best.isPresent() && damage().isPresent();
-    double errors = common.isScored() ? Skill.CONFIRMATION : Skill.PROOF;
+    boolean isScored = common.trackRecord().isScored();
+    double errors = isScored ? Skill.CONFIRMATION : Skill.PROOF;
     Optional<Predictions> telling = waits ? Optional.empty() : telling(offered);
     Optional<Predictions> guesses =
         telling.filter(answers -> Skill.of(answers, errors) == Skill.GUESSING);
@@ -149,7 +150,7 @@ record ModelChoice(
     }
     // The owner has just been told of the run's own result.
     common.suspicion().filter(why -> !why.code().equals(USELESS_RUN)).ifPresent(say);
-    if (telling.isEmpty() && !waits && !common.isScored()) {
+    if (telling.isEmpty() && !waits && !isScored) {
       say.warning(
           "untested-model",
           "The model of %s is untested: its run has no score, and your samples cannot tell whether it beats guessing. Test it before you use it.",
@@ -179,7 +180,7 @@ record ModelChoice(
     List<Supplier<Optional<String>>> checks =
         List.of(
             () -> card.suspicion().flatMap(ModelChoice::accident),
-            () -> unless(!card.hasFailedValidation(), "has failed the partners' validation"),
+            () -> unless(!card.trackRecord().hasFailedValidation(), "has failed the partners' validation"),
             () -> card.suspicion().map(_ -> guessing(it)),
             () -> it.old.flatMap(old -> objection(old, card, it.canCompare)),
             () ->
@@ -268,15 +269,9 @@ record ModelChoice(
       store.stopWaiting(series);
     }
     store.updateSharedCopy().ifPresent(say::info);
-    common.roundingLoss().ifPresent(say);
-    common.rareClasses().forEach(say);
+    common.scores().roundingLoss().ifPresent(say);
+    common.scores().rareClasses().forEach(say);
     return name;
-  }
-
-  /** Adds the scores on the partner's data to a card. */
-  static void test(ModelCard card, Dataset own, Predictions answers, boolean isUnseen) {
-    card.testOn(own, answers, isUnseen);
-    card.json().withObjectProperty("own").put("training", !isUnseen);
   }
 
   /**
@@ -370,7 +365,7 @@ record ModelChoice(
     if (!keepsClassWeights(old, offered)) {
       return Optional.of("has other class weights, which shift its probabilities");
     }
-    return canCompare || offered.isTested() || !old.isTested()
+    return canCompare || offered.trackRecord().isTested() || !old.trackRecord().isTested()
         ? Optional.empty()
         : Optional.of("was not tested");
   }
@@ -398,22 +393,9 @@ record ModelChoice(
    * data. Its run cannot notice that, because it compares only with its own initial model.
    */
   private static boolean isWorseBranch(ModelCard offered, ModelCard best) {
-    for (JsonNode run : offered.json().path("lineage")) {
-      if (run.asText().equals(best.model().run())) {
-        return false;
-      }
-    }
-    return isBelow(offered, best, "/public/accuracy")
-        || isBelow(best, offered, "/public/meanAbsoluteError");
-  }
-
-  /**
-   * Whether both cards have a confidence interval at this JSON path, and the first interval lies
-   * entirely below the second.
-   */
-  private static boolean isBelow(ModelCard one, ModelCard other, String figure) {
-    return one.json().at(figure + "/high").asDouble(Double.NaN)
-        < other.json().at(figure + "/low").asDouble(Double.NaN);
+    TrackRecord tests = offered.trackRecord();
+    return !tests.lineage().contains(best.model().run())
+        && tests.isClearlyWorseThan(best.trackRecord());
   }
 
   /**
@@ -483,7 +465,7 @@ record ModelChoice(
 
   private Optional<String> loss(
       ModelCard offered, Predictions answers, String best, Predictions ofBest) {
-    double margin = !isUnseen && offered.isTested() ? MARGIN_ON_TRAINING_DATA : 0;
+    double margin = !isUnseen && offered.trackRecord().isTested() ? MARGIN_ON_TRAINING_DATA : 0;
     for (String name : rivals(best)) {
       Predictions earlier = name.equals(best) ? ofBest : predict(name, own);
       if (name.equals(best) && answers.worseThan(earlier, 0, 0) <= 0) {

@@ -278,10 +278,11 @@ final class PersonalModels {
     private void install(ModelCard personal, ModelCard common) throws IOException {
       boolean isBlend = personal.model().blend().isPresent();
       if (isBlend && test.isEmpty()) {
-        personal.json().remove("own"); // training scores would flatter the ensemble's trees
+        personal.scores().removeOwnTest(); // training scores would flatter the ensemble's trees
       } else {
         Dataset own = test.orElse(train);
-        ModelChoice.test(personal, own, new Predictions(personal.model(), own), test.isPresent());
+        Predictions answers = new Predictions(personal.model(), own);
+        personal.scores().testAtPartner(own, answers, test.isPresent());
       }
       String name =
           store.addPersonal(

@@ -71,7 +71,7 @@ class ModelCardTest {
             + "-3,well\n".repeat(20)
             + "1,other\n";
     ModelCard card = card(1);
-    card.testOn(
+    card.scores().testOn(
         Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST), true);
     Path file = directory.resolve("m.onnx");
 
@@ -86,7 +86,7 @@ class ModelCardTest {
             "&lt;script>")
         .doesNotContain("<script>");
     assertThat(ModelCard.read(file).json().at("/own/confusion")).hasToString("[[10,0],[10,20]]");
-    assertThat(ModelCard.read(file).accuracy()).hasValue(0.75);
+    assertThat(ModelCard.read(file).scores().accuracy()).hasValue(0.75);
   }
 
   @Test
@@ -114,7 +114,7 @@ class ModelCardTest {
     Dataset data = Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST);
     ModelCard card = weighted();
 
-    assertThat(card.testOn(data, true)).startsWith("AUC 0.9348, accuracy 0.9200");
+    assertThat(card.scores().testOn(data, true)).startsWith("AUC 0.9348, accuracy 0.9200");
     assertThat(card.warnings())
         .map(Diagnostic::toString)
         .singleElement(STRING)
@@ -142,7 +142,7 @@ class ModelCardTest {
     WarmUp.ahead(/* forImages= */ false).join(); // otherwise the card has no time
     ModelCard card = card(1).warn(Diagnostic.warning("bad", "It is bad."));
     Path rows = Files.writeString(directory.resolve("own.csv"), "x,label\n1,<script>\n-3,well\n");
-    card.testOn(Datasets.open(rows, Split.TEST), false);
+    card.scores().testOn(Datasets.open(rows, Split.TEST), false);
     card.json().set("public", card.json().get("own").deepCopy());
     card.json().withObjectProperty("own").put("training", true);
     Path file = directory.resolve("m.onnx");
@@ -217,15 +217,15 @@ class ModelCardTest {
             directory.resolve("own.csv"), "x,y,label\n" + "0,1,ill\n0,-1,well\n".repeat(10));
     Path file = directory.resolve("m.onnx");
     ModelCard card = ModelCard.of(exact).rounded();
-    card.testOn(Datasets.open(rows, Split.TEST), true);
+    card.scores().testOn(Datasets.open(rows, Split.TEST), true);
     card.write(file);
 
     ModelCard read = ModelCard.read(file);
-    assertThat(read.accuracy()).hasValue(accuracy);
-    assertThat(read.rounding().orElseThrow())
+    assertThat(read.scores().accuracy()).hasValue(accuracy);
+    assertThat(read.scores().rounding().orElseThrow())
         .endsWith("the exact model has AUC 1.0000, accuracy 1.0000.");
     assertThat(read.warnings().toString().contains("--float")).isEqualTo(accuracy < 1);
-    assertThat(read.asFloat().rounding()).isEqualTo(read.rounding());
+    assertThat(read.asFloat().scores().rounding()).isEqualTo(read.scores().rounding());
     read.removeOwnScores();
     assertThat(read.json().toString()).doesNotContain("accuracy");
   }
