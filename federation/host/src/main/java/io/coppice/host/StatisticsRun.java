@@ -119,12 +119,12 @@ record StatisticsRun(EventLog log, PrintWriter out) {
   }
 
   private void awaitEnd(RunView view) throws InterruptedException {
-
+    view.followSubmissions();
     String status = "";
     String told = "";
     Instant changed = Instant.now();
     while (view.finished().isEmpty()) {
-      String now = RunStatus.of(view) + ".";
+      String now = RunStatus.awaited(view).orElseGet(() -> RunStatus.of(view).toString()) + ".";
       changed = now.equals(status) ? changed : Instant.now();
       status = now;
       Duration still = Duration.between(changed, Instant.now());

@@ -29,7 +29,7 @@ class WatchTest extends CoalitionStory {
     awaitRound("first", 1);
     joins.get(west).kill();
 
-    watch.await("It waits for west.");
+    watch.await("The run waits for west");
     assertThat(command("run status first")).contains("until every partner has answered");
 
     host.kill();

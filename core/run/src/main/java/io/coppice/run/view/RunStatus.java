@@ -50,6 +50,10 @@ public record RunStatus(
   /** What the run is doing, and who is missing, as one line. */
   @Override
   public String toString() {
+    return line(doing, missing);
+  }
+
+  private static String line(String doing, Map<String, String> missing) {
     List<String> parts = new ArrayList<>(List.of("The run " + doing));
     List<String> reasons = Absence.sentences(missing);
     parts.addAll(reasons.subList(0, Math.min(reasons.size(), MAX_REASONS)));
@@ -62,6 +66,32 @@ public record RunStatus(
   /** The status as a line of progress. It names nobody as missing who may still be starting. */
   public static String progress(RunView run) {
     return isYoung(run) ? "The run " + doing(run) : of(run).toString();
+  }
+
+  /**
+   * Whom the open round waits for, as one short line; empty if nobody is known to be missing. It
+   * has neither a time nor a round, so it changes only with the names and their reasons.
+   */
+  public static Optional<String> awaited(RunView run) {
+    return run.answers()
+        .map(OpenRound::missing)
+        .filter(late -> !late.isEmpty())
+        .map(late -> awaited(run, late));
+  }
+
+  private static String awaited(RunView run, Set<String> late) {
+    SortedMap<String, String> reasons = new TreeMap<>();
+    run.presence().absent().stream()
+        .filter(absent -> late.contains(absent.getAgentId()))
+        .forEach(absent -> reasons.put(absent.getAgentId(), Absence.text(run.run(), absent)));
+    String names = Figures.list(owners(run, late), MAX_NAMED);
+    return line("waits for " + names + (run.isUnblinding() ? " to unblind the sum" : ""), reasons);
+  }
+
+  /** Where the operator finds {@link #next}, which is too long for a line of progress. */
+  public static String hint(RunView run) {
+    return "'coppice run status %s' shows the details, and what you can do."
+        .formatted(run.run().id());
   }
 
   public static RunStatus of(RunView run) {
@@ -223,22 +253,22 @@ public record RunStatus(
     return run.newestRound().isEmpty() && run.presence().absent().isEmpty() && !isOlder(run, TIME_TO_JOIN);
   }
 
-  /** Whether a private run cannot continue without somebody who is missing or late. */
-  public static boolean isHeldUp(RunView run) {
-    return switch (run.standing()) {
-      case WAITING -> run.run().isPrivate() && !missing(run).isEmpty();
-      case RUNNING ->
-          (run.isUnblinding()
-                  || run.run().needsAllPartners()
-                  || run.run().hasNoiselessQuorum()
-                  || run.run().mayLackKeepers())
-              && run.dueAt().filter(Instant.now()::isAfter).isPresent();
-      case DEFINED, STOPPED, VOID, FINISHED -> false;
-    };
+  /** Whether the open round is overdue, or takes unusually long. */
+  public static boolean isLate(RunView run) {
+    return run.standing() == RunView.Standing.RUNNING && (isHeldUp(run) || isSlow(run));
+  }
+
+  /** Whether a private run's round is overdue, and cannot continue without somebody. */
+  private static boolean isHeldUp(RunView run) {
+    return (run.isUnblinding()
+            || run.run().needsAllPartners()
+            || run.run().hasNoiselessQuorum()
+            || run.run().mayLackKeepers())
+        && run.dueAt().filter(Instant.now()::isAfter).isPresent();
   }
 
   /** Whether the open round takes far longer than those before, or the first one half a minute. */
-  public static boolean isSlow(RunView run) {
+  private static boolean isSlow(RunView run) {
     return run.openRound()
         .flatMap(
             round ->

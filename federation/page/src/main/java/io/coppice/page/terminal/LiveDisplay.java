@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.jline.terminal.Terminal;
 import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStringBuilder;
@@ -53,13 +54,11 @@ public final class LiveDisplay implements RunDisplay {
    */
   static List<AttributedString> lines(RunView view, int width, double seconds) {
     List<AttributedString> lines = new ArrayList<>();
-    lines.add(line(clock(seconds), progress(view), width));
-    if (isWaiting(view)) { // a line per sentence, because a narrow terminal cuts long lines off
-      String label = "slow round";
-      for (String sentence : RunStatus.of(view).next().split("(?<=\\.) ", -1)) {
-        lines.add(line(label, sentence, width));
-        label = "";
-      }
+    Optional<String> awaited = RunStatus.awaited(view).filter(_ -> RunStatus.isLate(view));
+    lines.add(line(clock(seconds), progress(view, awaited.isPresent()), width));
+    if (awaited.isPresent()) {
+      lines.add(line("slow round", awaited.get(), width));
+      lines.add(line("", RunStatus.hint(view), width));
     }
     StatusLine.of(view).forEach(line -> lines.add(line(line.label(), line.text(), width)));
     if (Assessment.stalled(view).isPresent()) {
@@ -81,7 +80,7 @@ public final class LiveDisplay implements RunDisplay {
             AttributedString.EMPTY, whole.subSequence(0, width - 1), new AttributedString("…"));
   }
 
-  private static String progress(RunView view) {
+  private static String progress(RunView view, boolean isWaiting) {
     int done = view.lastClosedRound() + 1;
     if (view.standing() != RunView.Standing.RUNNING || done == 0) {
       return "The run " + RunStatus.of(view).doing();
@@ -94,13 +93,7 @@ public final class LiveDisplay implements RunDisplay {
             rounds,
             "█".repeat(filled),
             "·".repeat(BAR_WIDTH - filled),
-            isWaiting(view) ? "" : RunStatus.of(view).next());
-  }
-
-  private static boolean isWaiting(RunView view) {
-    return view.standing() == RunView.Standing.RUNNING
-        && (RunStatus.isHeldUp(view) || RunStatus.isSlow(view))
-        && !RunStatus.of(view).next().isEmpty();
+            isWaiting ? "" : RunStatus.of(view).next());
   }
 
   @Override

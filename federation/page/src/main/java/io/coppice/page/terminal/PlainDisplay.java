@@ -11,16 +11,19 @@ import io.coppice.run.view.RoundProgress;
 import io.coppice.run.view.RunStatus;
 import io.coppice.run.view.RunView;
 import io.coppice.run.view.TimeLeft;
+import io.coppice.schemas.RoundOpened;
 import io.coppice.schemas.RunStopped;
 import java.io.PrintWriter;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
 /**
  * For output to files and pipes: prints a line for each evaluated round, and when the run stops,
- * resumes or finishes early. If nothing happens for a while, it prints what the run is doing.
+ * resumes or finishes early. If nothing happens for a while, it prints what the run is doing,
+ * or whom it waits for.
  */
 public final class PlainDisplay implements RunDisplay {
 
@@ -35,12 +38,22 @@ public final class PlainDisplay implements RunDisplay {
   private int printedRound = -1;
   private int printedChanges = -1;
   private String printedStatus = "";
-  private String printedAdvice = "";
+  private Map<String, String> printedMissing = Map.of();
+  private String printedWait = "";
+  private boolean printedHint;
   private RunStopped printedStop;
 
+  /** Whom the run waits for now; empty while it trains. */
+  private String waiting = "";
+
+  private long waitingSince;
+
+  /** The newest round that was late. */
+  private int lateRound = -1;
+
   /**
-   * @param patience the time without a line after which a new status gets one; ten times as long
-   *     while rounds proceed
+   * @param patience how long a wait must stay the same to get a line; while rounds proceed, the
+   *     status gets one after ten times as long without any
    */
   public PlainDisplay(PrintWriter out, Duration patience) {
     this.out = out;
@@ -74,17 +87,20 @@ public final class PlainDisplay implements RunDisplay {
     }
     showStop(view);
     if (view.stopped().isEmpty() && view.finished().isEmpty()) {
-      showStatus(view);
-    } else if (view.finished().isPresent()
-        && !view.isComplete()
-        && System.nanoTime() - printed > patience.multipliedBy(10).toNanos()) {
-      showStatus("The run is finished, and waits for its last score", "");
+      if (view.standing() != RunView.Standing.RUNNING || RunStatus.isLate(view)) {
+        showWait(view);
+      } else {
+        showProgress(view);
+      }
+    } else if (view.finished().isPresent() && !view.isComplete() && isQuiet()) {
+      showStatus("The run is finished, and waits for its last score");
     }
   }
 
   @Override
   public void pause(String why) {
-    showStatus(why, "");
+    showStatus(why);
+    printedWait = "";
   }
 
   /** Prints a round if it is due. Returns false if its evaluation or mask may still come. */
@@ -133,27 +149,54 @@ public final class PlainDisplay implements RunDisplay {
     }
   }
 
-  private void showStatus(RunView view) {
-    boolean isHeldUp =
-        (RunStatus.isHeldUp(view) || RunStatus.isSlow(view)) && !RunStatus.isYoung(view);
-    boolean isTraining = view.standing() == RunView.Standing.RUNNING && !isHeldUp;
-    if (System.nanoTime() - printed < patience.multipliedBy(isTraining ? 10 : 1).toNanos()) {
+  private void showWait(RunView view) {
+    lateRound = view.openRound().map(RoundOpened::getRound).orElse(lateRound);
+    String line = RunStatus.awaited(view).orElseGet(() -> RunStatus.progress(view));
+    if (!line.equals(waiting)) {
+      waiting = line;
+      waitingSince = System.nanoTime();
+    }
+    // Otherwise agents that answer one after the other would each cause a line.
+    if (System.nanoTime() - waitingSince < patience.toNanos()) {
       return;
     }
-    showStatus(RunStatus.progress(view), isHeldUp ? RunStatus.of(view).next() : "");
+    if (!line.equals(printedWait)) {
+      printedWait = line;
+      printedStatus = line;
+      say("%s", line);
+    }
+    if (!printedHint && !RunStatus.isYoung(view) && !RunStatus.of(view).next().isEmpty()) {
+      printedHint = true;
+      say("%s", RunStatus.hint(view));
+    }
   }
 
-  /** Advice comes with time, while the status stays. Then only the advice is printed. */
-  void showStatus(String status, String advice) {
-    if (!status.equals(printedStatus)) {
-      say("%s", advice.isEmpty() ? status : status + ". " + advice);
-    } else if (!advice.isEmpty() && !advice.equals(printedAdvice)) {
-      say("%s", advice);
-    } else {
-      return;
+  private void showProgress(RunView view) {
+    waiting = "";
+    // A straggler may delay every round. It is news again only after a round without a delay.
+    if (view.lastClosedRound() > lateRound) {
+      printedWait = "";
     }
-    printedStatus = status;
-    printedAdvice = advice;
+    if (view.newestRound().orElseThrow().getRound() > lateRound && isQuiet()) {
+      RunStatus status = RunStatus.of(view);
+      boolean isKnown = status.missing().equals(printedMissing);
+      printedMissing = status.missing();
+      // Without this check, the same round would get a second line that only lacks the names.
+      if (!isKnown || !printedStatus.startsWith("The run " + status.doing() + ";")) {
+        showStatus(isKnown ? "The run " + status.doing() : status.toString());
+      }
+    }
+  }
+
+  private boolean isQuiet() {
+    return System.nanoTime() - printed >= patience.multipliedBy(10).toNanos();
+  }
+
+  private void showStatus(String status) {
+    if (!status.equals(printedStatus)) {
+      printedStatus = status;
+      say("%s", status);
+    }
   }
 
   private void print(RunView view, RoundProgress round) {

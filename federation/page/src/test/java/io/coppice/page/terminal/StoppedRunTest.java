@@ -184,21 +184,6 @@ class StoppedRunTest {
   }
 
   @Test
-  void aStatusThatStaysIsPrintedOnce() {
-    PlainDisplay plain = new PlainDisplay(new PrintWriter(printed), Duration.ZERO);
-    for (String advice : List.of("", "", "It waits for b.", "", "It waits for b.")) {
-      plain.showStatus("The run waits for agents", advice);
-    }
-    plain.showStatus("The run waits for its keepers", "It waits for c.");
-
-    assertThat(printed.toString().lines())
-        .containsExactly(
-            "The run waits for agents",
-            "It waits for b.",
-            "The run waits for its keepers. It waits for c.");
-  }
-
-  @Test
   void stopWithoutIssuerAndReasonIsOneWord() {
     assertThat(EventText.of(new RunStopped(3, "", "", Instant.EPOCH, false, StopCause.OPERATOR)))
         .isEqualTo("stopped");
