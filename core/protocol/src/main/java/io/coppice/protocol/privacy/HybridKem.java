@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.InvalidKeyException;
 import java.security.KeyFactory;
+import java.security.ProviderException;
 import java.security.PublicKey;
 import java.security.spec.X509EncodedKeySpec;
 import java.util.HexFormat;
@@ -27,6 +28,7 @@ final class HybridKem {
   static final String X25519 = "X25519";
   static final String ML_KEM = "ML-KEM-768";
 
+  private static final int X25519_BYTES = 32;
   private static final int ML_KEM_BYTES = 1088;
   private static final int ML_KEM_KEY_BYTES = 1184;
 
@@ -35,7 +37,7 @@ final class HybridKem {
   private static final byte[] ML_KEM_PREFIX =
       HexFormat.of().parseHex("308204b2300b0609608648016503040402038204a100");
 
-  static final int ENCAPSULATION_BYTES = DhKem.BYTES + ML_KEM_BYTES;
+  static final int ENCAPSULATION_BYTES = X25519_BYTES + ML_KEM_BYTES;
 
   /**
    * @param encapsulation the ciphertext from which the keeper recovers the secret
@@ -51,11 +53,11 @@ final class HybridKem {
 
   /** A new secret for the owner of these keys. */
   static Encapsulated encapsulate(KeeperKeys keys) throws GeneralSecurityException {
-    if (!Signatures.isEncodedKey(keys.getX25519(), X25519_PREFIX, DhKem.BYTES)
+    if (!Signatures.isEncodedKey(keys.getX25519(), X25519_PREFIX, X25519_BYTES)
         || !Signatures.isEncodedKey(keys.getMlKem(), ML_KEM_PREFIX, ML_KEM_KEY_BYTES)) {
       throw new InvalidKeyException("A keeper's keys must be X25519 and ML-KEM-768 keys in DER.");
     }
-    KEM.Encapsulated x25519 = DhKem.encapsulate(key(X25519, keys.getX25519()));
+    KEM.Encapsulated x25519 = encapsulateX25519(key(X25519, keys.getX25519()));
     KEM.Encapsulated mlKem =
         KEM.getInstance("ML-KEM").newEncapsulator(key(ML_KEM, keys.getMlKem())).encapsulate();
     return new Encapsulated(
@@ -66,17 +68,27 @@ final class HybridKem {
             .flip());
   }
 
+  private static KEM.Encapsulated encapsulateX25519(PublicKey key) throws GeneralSecurityException {
+    try {
+      return KEM.getInstance("DHKEM").newEncapsulator(key).encapsulate();
+    } catch (ProviderException e) {
+      throw new InvalidKeyException("The X25519 key has small order.", e);
+    }
+  }
+
   /** The secret in an encapsulation. */
   static SecretKey decapsulate(RunKeys keys, ByteBuffer encapsulation)
       throws GeneralSecurityException {
     if (encapsulation.remaining() != ENCAPSULATION_BYTES) {
       throw new DecapsulateException("An encapsulation has " + ENCAPSULATION_BYTES + " bytes.");
     }
-    byte[] x25519 = new byte[DhKem.BYTES];
+    byte[] x25519 = new byte[X25519_BYTES];
     byte[] mlKem = new byte[ML_KEM_BYTES];
     encapsulation.duplicate().get(x25519).get(mlKem);
+    // RFC 7748 ignores the top bit. The JDK does not, so it would miss a point of small order.
+    x25519[X25519_BYTES - 1] &= 0x7f;
     return combine(
-        DhKem.decapsulate(keys.x25519(), x25519),
+        KEM.getInstance("DHKEM").newDecapsulator(keys.x25519().getPrivate()).decapsulate(x25519),
         KEM.getInstance("ML-KEM").newDecapsulator(keys.mlKem().getPrivate()).decapsulate(mlKem));
   }
 
