@@ -58,7 +58,8 @@ class GroupChoiceTest {
 
   @Test
   void aBranchCountsEverythingSinceItsLastMergeWithMain() throws Exception {
-    run("git checkout -qb work; commit a/1; git checkout -q main; commit c/1; git checkout -q work");
+    run(
+        "git checkout -qb work; commit a/1; git checkout -q main; commit c/1; git checkout -q work");
     run("git -c user.name=test -c user.email=test@example.org merge -q --no-edit main");
     assertThat(chosenAfter("commit notes; mkdir -p x/also; touch 'x/also/not committed'"))
         .containsExactly("first", "second");

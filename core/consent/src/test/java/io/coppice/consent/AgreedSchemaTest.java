@@ -287,7 +287,8 @@ class AgreedSchemaTest {
         file, Files.readString(file, ISO_8859_1).replace(good, bad) + "\n", ISO_8859_1);
     data.refresh();
     data.refresh();
-    assertThatThrownBy(() -> data.chooser().schemaFor(run).orElseThrow().checkTitles(run.dataSpec()))
+    assertThatThrownBy(
+            () -> data.chooser().schemaFor(run).orElseThrow().checkTitles(run.dataSpec()))
         .hasMessageContaining(why);
   }
 

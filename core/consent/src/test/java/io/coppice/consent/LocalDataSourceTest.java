@@ -171,7 +171,8 @@ class LocalDataSourceTest {
 
     export(STAYS + "," + title, 600, i -> stay(i) + "," + (i % 5 == 0 ? deleted : alive));
     data.readNow();
-    assertThat(data.chooser().samplesFor(run(data, "privacy.epsilon=3")).train().size()).isEqualTo(480);
+    assertThat(data.chooser().samplesFor(run(data, "privacy.epsilon=3")).train().size())
+        .isEqualTo(480);
     assertThat(warnings()).anyMatch(line -> line.startsWith("Left out 120 rows that " + title));
 
     export(STAYS + "," + title, 600, i -> stay(i) + "," + deleted);
@@ -202,7 +203,8 @@ class LocalDataSourceTest {
     clinic.options("window: 8\npeople: none" + (machines < 10 ? "\ntogether: machine" : ""));
     LocalDataSource data = start();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("needs your consent");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run))
+        .hasMessageContaining("needs your consent");
     home.confirmNoPeople(home.claim().orElseThrow(), false);
     Dataset used = data.chooser().samplesFor(run).preprocess(run).train();
     assertThat(RareValueSuppression.people(used)).isEqualTo(240);
@@ -228,7 +230,8 @@ class LocalDataSourceTest {
     clinic.options("people: none\ntogether: patient");
     assertThat(data.readNow()).isTrue();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("needs your consent");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run))
+        .hasMessageContaining("needs your consent");
   }
 
   @Test
@@ -237,7 +240,8 @@ class LocalDataSourceTest {
     home.cover(Optional.of(DataKind.IMAGES));
     LocalDataSource data = start();
     TrainingPlan run = run(data);
-    assertThatThrownBy(() -> data.chooser().samplesFor(run)).hasMessageContaining("another kind of data");
+    assertThatThrownBy(() -> data.chooser().samplesFor(run))
+        .hasMessageContaining("another kind of data");
     home.cover(Optional.of(DataKind.TABLE));
     assertThat(data.chooser().samplesFor(run).train().size()).isEqualTo(300);
   }

@@ -124,7 +124,11 @@ class PersonBudgetsTest {
   private long counted(TrainingPlan run) throws InterruptedException {
     clinic.decide(run).enforce();
     AgentData own =
-        clinic.data().chooser().samplesFor(run).choosing(all -> clinic.consent().withinBudgets(run, all));
+        clinic
+            .data()
+            .chooser()
+            .samplesFor(run)
+            .choosing(all -> clinic.consent().withinBudgets(run, all));
     AgentData data = run.algorithm().prepare(run, own, _ -> {});
     assertThat(data.train().size()).as("all are computed").isEqualTo(exported.length);
     Device device =

@@ -128,9 +128,11 @@ class PreprocessingConsentTest {
         new LocalDataSource(home("a"), file, note -> said.add(note.toString()));
     assertThat(said).noneMatch(line -> line.contains("leakage"));
     var _ =
-        unlabelled.chooser().samplesFor(
-            run(
-                "{label: outcome, classes: [ill, well], columns: [{kind: number, name: dose, mean: 1.5, deviation: 0.5}]}"));
+        unlabelled
+            .chooser()
+            .samplesFor(
+                run(
+                    "{label: outcome, classes: [ill, well], columns: [{kind: number, name: dose, mean: 1.5, deviation: 0.5}]}"));
     assertThat(said).anyMatch(line -> line.matches("Warning: Run .*leakage.*just dose.*"));
   }
 

@@ -153,7 +153,7 @@ final class PolicyChoice {
     return RunCosts.most(plan).partner(plan).total();
   }
 
-  /** For the two built-in networks below, we measured equal scores with units (docs/results.md). */
+  /** The two built-in networks below usually keep their score with units. */
   private static String advice(TrainingRun run) {
     if (!ImportedNetwork.hasLayers(run)) {
       return " Pretrained networks and transformers tolerate little pruning, and Flower clients cannot prune.";

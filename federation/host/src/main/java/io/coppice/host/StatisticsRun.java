@@ -105,7 +105,8 @@ record StatisticsRun(EventLog log, PrintWriter out) {
   private static Optional<Duration> patience(RunView view) {
     Duration usual =
         MIN_PATIENCE.plusMillis(view.run().definition().getParticipation().getDeadlineMillis());
-    List<AbsenceReason> reasons = view.presence().absent().stream().map(AgentAbsent::getReason).toList();
+    List<AbsenceReason> reasons =
+        view.presence().absent().stream().map(AgentAbsent::getReason).toList();
     if (view.startsWithQuorum()) {
       return Optional.of(usual.plus(view.run().patience().orElseThrow()));
     }

@@ -96,7 +96,8 @@ public record Withdrawal(Coalition coalition, ClusterOptions cluster, PrintWrite
         .anyMatch(
             keeper ->
                 gone.contains(keeper)
-                    || view.presence().absent().stream().anyMatch(agent -> agent.getAgentId().equals(keeper)));
+                    || view.presence().absent().stream()
+                        .anyMatch(agent -> agent.getAgentId().equals(keeper)));
   }
 
   private static void await(RunView view, BooleanSupplier condition) {

@@ -34,9 +34,7 @@ final class QuestionWatcher implements Runnable {
 
   private @Nullable Causes askedAbout;
 
-  /**
-   * Caches the relay's list of partners until the counter {@link RelayTransport#news} changes.
-   */
+  /** Caches the relay's list of partners until the counter {@link RelayTransport#news} changes. */
   private List<String> invited = List.of();
 
   private long invitedAt = -1;

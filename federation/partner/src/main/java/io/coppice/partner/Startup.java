@@ -60,8 +60,7 @@ final class Startup {
    */
   PartnerNode open(boolean awaitsList) throws InterruptedException {
     if (trainer.isPresent() ? data.isPresent() : allowsOpenRuns) {
-      throw UserError.badInput(
-          "Give either data or a trainer; only a trainer can join open runs.");
+      throw UserError.badInput("Give either data or a trainer; only a trainer can join open runs.");
     }
     if (home.prepare()) {
       listener.accept(
@@ -127,12 +126,7 @@ final class Startup {
     terms.reportIfChanged(Set.of());
     Questions questions = new Questions(home, log, approver, setup.owner(), aboutData);
     return new Connection(
-        log,
-        connection,
-        terms,
-        questions,
-        aboutData,
-        new PartnerListWatcher(home, setup.owner()));
+        log, connection, terms, questions, aboutData, new PartnerListWatcher(home, setup.owner()));
   }
 
   private static EventLog awaitRelay(Supplier<EventLog> connection, OwnerMessages owner)

@@ -92,7 +92,8 @@ public final class RunJson {
     open.ifPresent(round -> node.set("openRound", of(round)));
     node.put("next", RunStatus.of(run, open.or(run::answers)).next());
     ArrayNode absent = node.putArray("absent");
-    run.presence().absent()
+    run.presence()
+        .absent()
         .forEach(agent -> absent.add(agent.getAgentId() + " " + Absence.text(run.run(), agent)));
     ObjectNode rejections = node.putObject("rejections");
     run.rejections().forEach((reason, n) -> rejections.put(reason.name(), n));

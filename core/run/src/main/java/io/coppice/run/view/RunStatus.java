@@ -101,9 +101,11 @@ public record RunStatus(
   /** With the open round, it also names those who have not answered in it. */
   public static RunStatus of(RunView run, Optional<OpenRound> open) {
     SortedMap<String, String> versions = new TreeMap<>();
-    run.presence().versions()
+    run.presence()
+        .versions()
         .forEach((version, agents) -> versions.put(version, Figures.list(agents, MAX_NAMED)));
-    return new RunStatus(doing(run), missing(run), run.presence().slow(), next(run, open), versions);
+    return new RunStatus(
+        doing(run), missing(run), run.presence().slow(), next(run, open), versions);
   }
 
   private static String doing(RunView run) {
@@ -157,9 +159,11 @@ public record RunStatus(
           missing.put(keeper, Absence.NOT_JOINED + (away.contains(keeper) ? "" : " as a keeper"));
         }
       }
-      run.presence().silentKeepers()
+      run.presence()
+          .silentKeepers()
           .forEach(keeper -> missing.put(keeper, "is away; the run continues without it"));
-      run.presence().absent()
+      run.presence()
+          .absent()
           .forEach(absent -> missing.put(absent.getAgentId(), Absence.text(run.run(), absent)));
       (run.run().isPrivate() ? unjoined : List.<String>of())
           .forEach(agent -> namePartner(run.run(), agent, missing));
@@ -243,14 +247,18 @@ public record RunStatus(
    * definition whose network or encoding it does not know, so it cannot say that it is too old.
    */
   public static String silence(RunView run) {
-    return run.presence().hasSilentAgents() && !neededAgents(run).isEmpty() && isOlder(run, TIME_TO_JOIN)
+    return run.presence().hasSilentAgents()
+            && !neededAgents(run).isEmpty()
+            && isOlder(run, TIME_TO_JOIN)
         ? "Silent agents may be offline, or too old for this run (docs/operations.md#upgrade)."
         : "";
   }
 
   /** Whether a run waits only because its agents have had no time to join. */
   public static boolean isYoung(RunView run) {
-    return run.newestRound().isEmpty() && run.presence().absent().isEmpty() && !isOlder(run, TIME_TO_JOIN);
+    return run.newestRound().isEmpty()
+        && run.presence().absent().isEmpty()
+        && !isOlder(run, TIME_TO_JOIN);
   }
 
   /** Whether the open round is overdue, or takes unusually long. */

@@ -22,8 +22,8 @@ import java.util.OptionalDouble;
 
 /**
  * For output to files and pipes: prints a line for each evaluated round, and when the run stops,
- * resumes or finishes early. If nothing happens for a while, it prints what the run is doing,
- * or whom it waits for.
+ * resumes or finishes early. If nothing happens for a while, it prints what the run is doing, or
+ * whom it waits for.
  */
 public final class PlainDisplay implements RunDisplay {
 

@@ -14,7 +14,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 
-/** Scores a model on labelled data, keeps the scores on its {@link ModelCard}, and describes them. */
+/**
+ * Scores a model on labelled data, keeps the scores on its {@link ModelCard}, and describes them.
+ */
 public final class CardScores {
 
   /** With fewer test samples, even the standard error of the accuracy may exceed 0.05. */
@@ -119,7 +121,9 @@ public final class CardScores {
     return accuracy().isPresent() && test().path("samples").asInt() < FEW;
   }
 
-  /** The test score, if any. It says so if it was measured before personalisation or quantisation. */
+  /**
+   * The test score, if any. It says so if it was measured before personalisation or quantisation.
+   */
   Optional<String> text() {
     return Optional.of(test())
         .filter(test -> test.has("accuracy") || test.has("meanAbsoluteError"))

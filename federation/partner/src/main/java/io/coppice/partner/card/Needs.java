@@ -36,8 +36,7 @@ final class Needs {
             latency(card).map(" (%s here)"::formatted).orElse(""),
             limit.isSet()
                 ? " That %s %s."
-                    .formatted(
-                        limit.holds(model) ? "fits" : "does NOT fit", limit.options())
+                    .formatted(limit.holds(model) ? "fits" : "does NOT fit", limit.options())
                 : "",
             card.has("ramBytes")
                 ? " In C, it needs %s of RAM, with its input."

@@ -180,7 +180,10 @@ record ModelChoice(
     List<Supplier<Optional<String>>> checks =
         List.of(
             () -> card.suspicion().flatMap(ModelChoice::accident),
-            () -> unless(!card.trackRecord().hasFailedValidation(), "has failed the partners' validation"),
+            () ->
+                unless(
+                    !card.trackRecord().hasFailedValidation(),
+                    "has failed the partners' validation"),
             () -> card.suspicion().map(_ -> guessing(it)),
             () -> it.old.flatMap(old -> objection(old, card, it.canCompare)),
             () ->

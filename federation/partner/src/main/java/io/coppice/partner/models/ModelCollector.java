@@ -334,7 +334,9 @@ public final class ModelCollector {
             .offer(common);
     // Compare the federated model with one trained only on this partner's data. For a model that
     // can be ensembled, PersonalModels does that when it builds the ensemble.
-    if (initial.isPresent() && common.trackRecord().isTestedByOwner() && common.suspicion().isEmpty()) {
+    if (initial.isPresent()
+        && common.trackRecord().isTestedByOwner()
+        && common.suspicion().isEmpty()) {
       TrainedModel model = common.model();
       comparisons.put(
           series, new Comparison(run.id(), () -> compare(run, model, initial.get(), name)));

@@ -71,8 +71,9 @@ class ModelCardTest {
             + "-3,well\n".repeat(20)
             + "1,other\n";
     ModelCard card = card(1);
-    card.scores().testOn(
-        Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST), true);
+    card.scores()
+        .testOn(
+            Datasets.open(Files.writeString(directory.resolve("own.csv"), rows), Split.TEST), true);
     Path file = directory.resolve("m.onnx");
 
     // Wilson's interval for 30 of 40.
