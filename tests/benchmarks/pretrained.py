@@ -1,11 +1,11 @@
 """Shrinks a pretrained network through a host and three partners with 300 photos each. Needs ONNX Runtime.
 
-    python tests/benchmarks/pretrained.py PHOTOS NETWORK.onnx "OPTIONS" ...
+    python tests/benchmarks/pretrained.py PHOTOS "OPTIONS" ...
 
 PHOTOS has one folder per class, or the folders train and test with those. A class 'metal' is left out. 900 photos are
 drawn for the partners, and the operator tests on all others. Each further argument has the options of one
-'run start', such as "--model NETWORK.onnx --max-macs 37M". The times in ONNX Runtime are compared with NETWORK's.
-docs/camera.md shows how to export it.
+'run start', such as "--model resnet50.onnx --max-macs 100M", or "" for the default network. docs/camera.md shows how
+to export such a file. At the end, ONNX Runtime times all resulting models side by side.
 
 Bytes include TLS. They and the CPU time count from 'run start' until every partner has its model.
 """
@@ -58,7 +58,8 @@ def milliseconds(*models: bytes) -> list[float]:
     return [statistics.median(own) for own in times]
 
 
-def measure(photos: pathlib.Path, network: pathlib.Path, options: str) -> None:
+def train(photos: pathlib.Path, options: str) -> bytes:
+    """Prints the accuracy and the costs of one run, and returns its exported model."""
     with Trial() as trial:
         deal(photos, trial.directory)
         own = [f"{name}-photos" for name in PARTNERS]
@@ -75,15 +76,16 @@ def measure(photos: pathlib.Path, network: pathlib.Path, options: str) -> None:
             partner.wait_for(r"is now the \w+ model of trial|trial\b.*(is stored|model use)")
         megabytes, seconds = (spent() - before).max(0)
         trial.start(OURS, "audit", "verify", "trial").wait_for("is verified")
-        trial.start(OURS, "model", "export", "trial", "--out", "small.onnx").finish()
-        small = (trial.directory / "small.onnx").read_bytes()
-    full, quick = milliseconds(network.read_bytes(), small)
-    print(f"{options}: accuracy {run.printed(ACCURACY)[-1][1][1]}, {megabytes:.1f} MB and {seconds:.0f} CPU seconds"
-          f" of a partner, {quick:.2f} ms against {full:.2f}: {full / quick:.1f} times as quick", flush=True)
+        trial.start(OURS, "model", "export", "trial", "--out", "model.onnx").finish()
+        model = (trial.directory / "model.onnx").read_bytes()
+    print(f"'{options}': accuracy {run.printed(ACCURACY)[-1][1][1]}, a file of {len(model) / 1e6:.1f} MB,"
+          f" {megabytes:.1f} MB and {seconds:.0f} CPU seconds of a partner", flush=True)
+    return model
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 4:
+    if len(sys.argv) < 3:
         sys.exit(__doc__)
-    for each in sys.argv[3:]:
-        measure(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), each)
+    trained = [train(pathlib.Path(sys.argv[1]), each) for each in sys.argv[2:]]
+    for each, median in zip(sys.argv[2:], milliseconds(*trained), strict=True):
+        print(f"'{each}': {median:.2f} ms per photo")

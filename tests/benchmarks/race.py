@@ -1,4 +1,4 @@
-"""The README's race: a private coalition on bad links. Needs Linux, pyarrow, Pillow, onnx and matplotlib.
+"""The README's race: a private coalition on bad links. Needs Linux, pyarrow, Pillow and matplotlib.
 
     python3 tests/benchmarks/race.py FEMNIST RESULTS [CONTESTANT ...]
 
@@ -6,7 +6,7 @@ FEMNIST holds train.parquet and test.parquet, as in docs/research.md. Four partn
 of 128 kbit/s. After round 0, one of them is offline for one minute and online for two, in turn. The outage comes
 first, because fast contestants would otherwise finish before it. Two keepers without data have good links.
 
-Contestants that start with the dense Conv-2 would take hours. They run on fast links, without outages, and their times
+The unpruned Conv-2 would take hours. It runs on fast links, without outages, and its times
 are calculated. RESULTS keeps finished runs, so the same command resumes. It also gets the plot, race.svg.
 """
 
@@ -43,49 +43,13 @@ class Contestant:
 
 
 STEPS = 7200
-# With probes, the density starts lower and peaks higher. We estimate equal bytes for a whole run.
-DENSITY, FIXED_DENSITY = 0.006, 0.0057
 CONTESTANTS = {
-    "probe": Contestant(f"--model conv2 --pruning probe --density {DENSITY}"),
-    "fixed": Contestant(f"--model conv2 --pruning none --set pruning.start-density={FIXED_DENSITY}"),
-    "narrowed": Contestant("--model conv2 --max-macs 600k"),
     "slim": Contestant("--model slim"),
-    "tiny": Contestant("--model tiny --pruning none"),
-    "wide": Contestant("--model wide.onnx --pruning none"),
-    "medium": Contestant("--model medium --pruning none"),
-    "magnitude": Contestant(f"--model conv2 --pruning magnitude --density {DENSITY}", 8, 590, is_calculated=True),
+    "narrowed": Contestant("--model conv2 --max-macs 600k"),
+    "probe": Contestant("--model conv2 --pruning probe --density 0.006"),
     # Each of its rounds costs over 20 minutes on the link, so it gets fewer and longer ones.
     "unpruned": Contestant("--model conv2 --pruning none", 4, 590, is_calculated=True),
 }
-
-
-def write_wide_tiny(file, seed):
-    """Writes the network 'tiny' with twice its channels, and with the same initialisation."""
-    from onnx import TensorProto, helper, numpy_helper, save
-
-    random, nodes, weights = np.random.default_rng(seed), [], []
-
-    def add(operator, shape=None, **attributes):
-        name, inputs = f"{operator}{len(nodes)}".lower(), [nodes[-1].output[0] if nodes else "image"]
-        if shape:
-            bound = math.sqrt(3 / math.prod(shape[1:]))
-            for kind, values in ("weight", random.uniform(-bound, bound, shape)), ("bias", np.zeros(shape[0])):
-                weights.append(numpy_helper.from_array(np.float32(values), f"{name}.{kind}"))
-                inputs.append(weights[-1].name)
-        nodes.append(helper.make_node(operator, inputs, [name], name, **attributes))
-
-    add("Conv", (16, 1, 5, 5), strides=[2, 2])
-    add("Relu")
-    for shape in (24, 16, 3, 3), (30, 24, 3, 3):
-        add("Conv", shape, pads=[1] * 4)
-        add("Relu")
-        add("MaxPool", kernel_shape=[2, 2], strides=[2, 2])
-    add("Flatten")
-    add("Gemm", (62, 30 * 3 * 3), transB=1)
-    image = helper.make_tensor_value_info("image", TensorProto.FLOAT, [1, 1, 28, 28])
-    logits = helper.make_tensor_value_info(nodes[-1].output[0], TensorProto.FLOAT, [1, 62])
-    graph = helper.make_graph(nodes, "wide", [image], [logits], weights)
-    save(helper.make_model(graph, opset_imports=[helper.make_opsetid("", 17)]), file)
 
 
 def found(trial, contestant):
@@ -124,7 +88,6 @@ def train(data, contestant, seed):
     """
     with Trial() as trial:
         deal(data, trial.directory, PARTNERS)
-        write_wide_tiny(trial.directory / "wide.onnx", seed)
         partners, links = found(trial, contestant)
         steady, is_over = partners[:-1], threading.Event()
         trial.callback(is_over.set)

@@ -22,7 +22,7 @@ import onnxruntime
 
 from harness import OURS, Trial
 from meters import Program
-from race import BITS_PER_SECOND, PARTNERS, Contestant, found, write_wide_tiny
+from race import BITS_PER_SECOND, PARTNERS, Contestant, found
 from sparse_start import ACCURACY, COMMON, deal
 
 RULES = (f"--quorum 3 --data operator.npz {COMMON} --set evaluation.every=1 --set evaluation.patience=0"
@@ -101,7 +101,6 @@ def main(data: str, target: str, seeds: str, *runs: str) -> None:
             deal_cifar(folder, trial.directory)
         coalition = Coalition(trial)
         for seed in seeds.split(","):
-            write_wide_tiny(trial.directory / "wide.onnx", int(seed))
             for options in runs:
                 result = coalition.measure(f"{options} --seed {seed}", float(target))
                 print(f"{options}, seed {seed}: {result}", flush=True)
