@@ -101,7 +101,6 @@ public final class EdgeAgent extends RestartingWorker.Work {
   private volatile RefusedException refusal;
   private volatile String slowness;
   private volatile String waiting;
-  private volatile String awaited;
 
   // Open while the agent takes part.
   private Workload.Prepared data;
@@ -155,7 +154,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
 
   /** Who waits for whom in a private run, in one sentence; empty if nothing holds it up. */
   Optional<String> waiting() {
-    return Optional.ofNullable(waiting).or(() -> Optional.ofNullable(awaited));
+    return Optional.ofNullable(waiting);
   }
 
   /** Why the run does not take this agent, in one sentence; empty if it does. */
@@ -229,8 +228,8 @@ public final class EdgeAgent extends RestartingWorker.Work {
     while (!stopped && !isOver()) {
       poll();
       metrics.lag(follower.lag());
-      if (run.isPrivate() && secondsSince(start) > TIME_TO_JOIN.toSeconds()) {
-        awaited = awaited();
+      if (waiting == null && run.isPrivate() && secondsSince(start) > TIME_TO_JOIN.toSeconds()) {
+        waiting = awaited();
       }
       if (view.isMissing()) {
         view.rejoined();

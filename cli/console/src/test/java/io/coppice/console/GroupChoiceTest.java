@@ -2,6 +2,7 @@ package io.coppice.console;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.coppice.testing.Repository;
 import java.nio.file.Files;
@@ -94,6 +95,21 @@ class GroupChoiceTest {
     assertThat(chosenAfter("commit notes")).singleElement().isIn("first", "second", "third");
     assertThat(chosenAfter("rm -rf .git")).containsExactly("first");
     assertThat(run(".ci/groups")).contains("unknown", "second third.");
+  }
+
+  /** Git's patterns treat slashes as the table does. */
+  @Test
+  void everyPathOfTheRealTableExists() throws Exception {
+    assumeTrue(Files.exists(Repository.file("coppice").resolveSibling(".git")));
+    String unmatched =
+        run(
+            """
+            set -f; cd "$SOURCES"
+            for path in $(sed -E '/^#/d; s/^[a-z]+ [0-9]+//' .ci/groups.txt); do
+              git -c safe.directory="$PWD" ls-files -- "$path" | grep -q . || echo "$path"
+            done
+            """);
+    assertThat(unmatched).isEmpty();
   }
 
   @Test

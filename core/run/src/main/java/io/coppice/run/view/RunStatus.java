@@ -70,17 +70,16 @@ public record RunStatus(
 
   /**
    * Whom the open round waits for, as one short line; empty if nobody is known to be missing. It
-   * has neither a time nor a round, so it changes only with the names and their reasons.
+   * has no time, so it changes only with the names and their reasons.
    */
   public static Optional<String> awaited(RunView run) {
-    return run.answers()
-        .map(OpenRound::missing)
-        .filter(late -> !late.isEmpty())
-        .map(late -> awaited(run, late));
+    return run.answers().filter(open -> !open.missing().isEmpty()).map(open -> awaited(run, open));
   }
 
-  private static String awaited(RunView run, Set<String> late) {
-    SortedMap<String, String> reasons = new TreeMap<>();
+  private static String awaited(RunView run, OpenRound open) {
+    Set<String> late = open.missing();
+    SortedMap<String, String> reasons = new TreeMap<>(run.presence().troubles());
+    reasons.keySet().retainAll(open.rejected());
     run.presence().absent().stream()
         .filter(absent -> late.contains(absent.getAgentId()))
         .forEach(absent -> reasons.put(absent.getAgentId(), Absence.text(run.run(), absent)));

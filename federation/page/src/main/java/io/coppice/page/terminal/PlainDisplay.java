@@ -41,6 +41,7 @@ public final class PlainDisplay implements RunDisplay {
   private Map<String, String> printedMissing = Map.of();
   private String printedWait = "";
   private boolean printedHint;
+  private boolean endsWithWait;
   private RunStopped printedStop;
 
   /** Whom the run waits for now; empty while it trains. */
@@ -138,6 +139,7 @@ public final class PlainDisplay implements RunDisplay {
     out.printf(line + "%n", values);
     out.flush();
     printed = System.nanoTime();
+    endsWithWait = false;
   }
 
   private void showStop(RunView view) {
@@ -160,14 +162,17 @@ public final class PlainDisplay implements RunDisplay {
     if (System.nanoTime() - waitingSince < patience.toNanos()) {
       return;
     }
-    if (!line.equals(printedWait)) {
+    // After a round's line, a long wait is a new one, even if it is for the same partner.
+    if (!line.equals(printedWait) || (!endsWithWait && isQuiet())) {
       printedWait = line;
       printedStatus = line;
       say("%s", line);
+      endsWithWait = true;
     }
     if (!printedHint && !RunStatus.isYoung(view) && !RunStatus.of(view).next().isEmpty()) {
       printedHint = true;
       say("%s", RunStatus.hint(view));
+      endsWithWait = true;
     }
   }
 

@@ -13,6 +13,9 @@ import io.coppice.schemas.LedgerEntry;
 import io.coppice.schemas.LogSerdes;
 import io.coppice.schemas.RecordSerde;
 import io.coppice.schemas.RunAccepted;
+import io.coppice.schemas.RunResumed;
+import io.coppice.schemas.RunStopped;
+import io.coppice.schemas.StopCause;
 import io.coppice.schemas.Topic;
 import io.coppice.schemas.TrainingRun;
 import io.coppice.testing.Definitions;
@@ -57,6 +60,21 @@ class WaitingRunTest {
             "0:00        The run trains round 0",
             "slow round  The run waits for b",
             "            " + HINT);
+  }
+
+  @Test
+  void theSameWaitIsSaidAgainAfterOtherNews() {
+    openRoundOfTwo();
+    showTwice();
+    ledger(new RunStopped(-1, "why", "who", longAgo, false, StopCause.OPERATOR));
+    showTwice();
+    ledger(new RunResumed(-1, "why", "who", longAgo));
+    state.opening(longAgo).ifPresent(this::ledger);
+    showTwice();
+
+    assertThat(printed.toString().lines())
+        .startsWith("The run waits for a, b")
+        .endsWith("resumed", "The run waits for a, b");
   }
 
   @Test
