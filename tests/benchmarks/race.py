@@ -6,8 +6,8 @@ FEMNIST holds train.parquet and test.parquet, as in docs/research.md. Four partn
 of 128 kbit/s. After round 0, one of them is offline for one minute and online for two, in turn. The outage comes
 first, because fast contestants would otherwise finish before it. Two keepers without data have good links.
 
-The unpruned Conv-2 would take hours. It runs on fast links, without outages, and its times
-are calculated. RESULTS keeps finished runs, so the same command resumes. It also gets the plot, race.svg.
+The unpruned Conv-2 would take hours. It runs on fast links, without outages, and its times are calculated.
+RESULTS keeps finished runs, so the same command resumes. It also gets the plot, race.svg.
 """
 
 import dataclasses
