@@ -85,9 +85,9 @@ class GroupChoiceTest {
 
   @Test
   void aTestAndItsPageBelongToTheGroupOfItsTag() throws Exception {
-    run("mkdir -p m/src/test; echo '@Tag(\"third\") \"docs/p.md\"' > m/src/test/PageTest.java");
+    run("mkdir -p m/src/test; echo '@Tag(\"third\") \"guide.md\"' > m/src/test/PageTest.java");
     assertThat(chosenAfter("commit a/1")).containsExactly("first", "third");
-    assertThat(chosenAfter("commit a/1 docs/p.md")).containsExactly("first", "third");
+    assertThat(chosenAfter("commit a/1 guide.md")).containsExactly("first", "third");
   }
 
   @Test

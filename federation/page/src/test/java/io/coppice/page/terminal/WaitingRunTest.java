@@ -66,9 +66,9 @@ class WaitingRunTest {
   void theSameWaitIsSaidAgainAfterOtherNews() {
     openRoundOfTwo();
     showTwice();
-    ledger(new RunStopped(-1, "why", "who", longAgo, false, StopCause.OPERATOR));
+    ledger(new RunStopped(0, "why", "who", longAgo, false, StopCause.OPERATOR));
     showTwice();
-    ledger(new RunResumed(-1, "why", "who", longAgo));
+    ledger(new RunResumed(0, "why", "who", longAgo));
     state.opening(longAgo).ifPresent(this::ledger);
     showTwice();
 
