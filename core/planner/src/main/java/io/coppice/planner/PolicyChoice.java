@@ -153,7 +153,6 @@ final class PolicyChoice {
     return RunCosts.most(plan).partner(plan).total();
   }
 
-  /** The two built-in networks below usually keep their score with units. */
   private static String advice(TrainingRun run) {
     if (!ImportedNetwork.hasLayers(run)) {
       return " Pretrained networks and transformers tolerate little pruning, and Flower clients cannot prune.";
@@ -162,7 +161,7 @@ final class PolicyChoice {
         NETWORK.is(run, Architecture.CONV1D)
             || (NETWORK.is(run, Architecture.SHALLOW) && CLASSES.is(run, 2));
     return suitsUnits && run.getModel() == null && run.getRounds() >= new UnitPruning().minRounds()
-        ? " On such data, --pruning units has halved the updates at the same score."
+        ? " On such data, --pruning units usually halves the updates, and keeps the score."
         : "";
   }
 }
