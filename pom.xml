@@ -103,7 +103,8 @@
     <protobuf.version>4.37.1</protobuf.version>
     <axe.version>4.11.3</axe.version>
 
-    <!-- The tags of the expensive tests; .ci/run reads this line, and .ci/groups.txt has their paths. A test with none of them, and without "slow", is quick. -->
+    <!-- The tags of the expensive tests; .ci/run reads this line, and .ci/groups.txt has
+         their paths. A test with none of them, and without "slow", is quick. -->
     <tests.groups>crashes|guides|learning|libraries|modes|platform|restores|search|upgrade|variants|year</tests.groups>
     <tags/>
     <tests.leave-out>slow|${tests.groups}</tests.leave-out>
