@@ -102,10 +102,9 @@ public final class EmbeddedBroker implements AutoCloseable {
       Path directory, int port, Optional<ClusterSecrets> secrets, Consumer<Properties> more) {
     checkPort(port); // before creating any file
     EmbeddedBroker broker = new EmbeddedBroker(BrokerDirectory.open(directory), secrets, more);
-    KafkaExits.divertTo(broker.exitListener);
     try {
       broker.directory.keepProtection(secrets.isPresent());
-      broker.startServer(port);
+      KafkaExits.divertTo(broker.exitListener, () -> broker.startServer(port));
       return broker;
     } catch (RuntimeException e) {
       broker.release();

@@ -10,12 +10,13 @@ import org.apache.kafka.common.utils.Exit;
  * JVM. That is wrong for a program that embeds it.
  *
  * <p>While embedded brokers run, they get a notification instead, and the thread that wanted to
- * exit continues. Kafka has one pair of exit procedures per process, so all brokers are notified.
- * While none runs, Kafka exits as usual.
+ * exit continues. Kafka has one pair of exit procedures per process, so all brokers are notified,
+ * unless that thread is starting one of them. While none runs, Kafka exits as usual.
  */
 final class KafkaExits {
 
   private static final Set<IntConsumer> LISTENERS = ConcurrentHashMap.newKeySet();
+  private static final ScopedValue<Set<IntConsumer>> STARTING = ScopedValue.newInstance();
 
   static {
     Exit.setExitProcedure(
@@ -34,9 +35,14 @@ final class KafkaExits {
 
   private KafkaExits() {}
 
-  /** Notifies the listener of exits until it is removed. */
-  static void divertTo(IntConsumer listener) {
+  /**
+   * Notifies the listener of exits until it is removed.
+   *
+   * @param start starts the listener's broker; no other listener hears of its exits
+   */
+  static void divertTo(IntConsumer listener, Runnable start) {
     LISTENERS.add(listener);
+    ScopedValue.where(STARTING, Set.of(listener)).run(start);
   }
 
   static void remove(IntConsumer listener) {
@@ -44,7 +50,7 @@ final class KafkaExits {
   }
 
   private static boolean tellListeners(int status) {
-    Set<IntConsumer> listeners = Set.copyOf(LISTENERS);
+    Set<IntConsumer> listeners = STARTING.orElse(Set.copyOf(LISTENERS));
     listeners.forEach(listener -> listener.accept(status));
     return !listeners.isEmpty();
   }

@@ -8,6 +8,7 @@ import io.coppice.testing.Await;
 import io.coppice.testing.Heap;
 import io.coppice.testing.JavaProcess;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.ref.WeakReference;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -18,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
@@ -144,6 +146,30 @@ class EmbeddedBrokerTest {
           .hasMessageContaining("choose another port");
     }
     assertThat(directory).doesNotExist();
+  }
+
+  @Test
+  void takesAnotherPortIfItsControllerComesTooLateAndSparesOtherBrokers() throws Exception {
+    try (ServerSocket rival = new ServerSocket();
+        EmbeddedBroker bystander = EmbeddedBroker.start(output, 0);
+        EmbeddedBroker broker =
+            EmbeddedBroker.start(temp, 0, settings -> takeControllerPort(rival, settings))) {
+      assertThat(broker.controllerPort()).isNotEqualTo(rival.getLocalPort());
+      assertThat(TestLog.topics(broker.bootstrap())).isEmpty();
+      assertThat(broker.hasFailed()).isFalse();
+      assertThat(bystander.hasFailed()).isFalse();
+    }
+  }
+
+  /** Takes only the first port that the controller chooses. */
+  private static void takeControllerPort(ServerSocket rival, Properties settings) {
+    try {
+      if (!rival.isBound()) {
+        rival.bind(LoopbackPorts.address(port(settings.getProperty("controller.quorum.voters"))));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Test
