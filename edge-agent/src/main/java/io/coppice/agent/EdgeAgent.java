@@ -228,7 +228,7 @@ public final class EdgeAgent extends RestartingWorker.Work {
     while (!stopped && !isOver()) {
       poll();
       metrics.lag(follower.lag());
-      if (waiting == null && run.isPrivate() && secondsSince(start) > TIME_TO_JOIN.toSeconds()) {
+      if (run.isPrivate() && secondsSince(start) > TIME_TO_JOIN.toSeconds()) {
         waiting = awaited();
       }
       if (view.isMissing()) {

@@ -53,16 +53,22 @@ class OtherNamesTest extends CoalitionStory {
         patients(0).stream()
             .map(row -> row.replaceFirst("\\d+,ill", "1").replaceFirst("\\d+,well", "0"))
             .toList());
+    Machine east = List.copyOf(joins.keySet()).get(1);
+    Machine.Command west = List.copyOf(joins.values()).getLast();
+    joins.get(east).kill();
 
     Machine.Command training =
         operator.start("run", "start", "--run", "stay-1", "--data", "test.csv");
     join.await("'columns: {gender: sex, YOUR_TITLE: crp}'");
     join.await("The other partners wait for you: run stay-1-statistics");
+    west.await("has not begun, because it waits for east, north.");
+    reboot(east);
     awaitStatus("stay-1-statistics", "It waits for north;");
     ShownOutput.in("docs/troubleshooting.md", "It waits for")
         .varying("tumours-2", "clinic-c")
         .assertPrinted(command("run status stay-1-statistics"));
-    List.copyOf(joins.values()).getLast().await("has not begun, because it waits for north.");
+    west.await("has not begun, because it waits for north.");
+    assertThat(west.output()).containsOnlyOnce("waits for east, north.");
     append(north, "columns: {gender: sex}\nmissing: [crp]");
     join.await("There is no class");
     append(north, "classes: {0: well, 1: ill}");
