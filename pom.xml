@@ -105,7 +105,7 @@
 
     <!-- The tags of the expensive tests; .ci/run reads this line, and .ci/groups.txt has
          their paths. A test with none of them, and without "slow", is quick. -->
-    <tests.groups>crashes|guides|learning|libraries|modes|platform|restores|search|upgrade|variants|year</tests.groups>
+    <tests.groups>crashes|guides|installs|learning|libraries|modes|platform|restores|search|upgrade|variants|year</tests.groups>
     <tags/>
     <tests.leave-out>slow|${tests.groups}</tests.leave-out>
     <!-- Seconds after which a single test counts as hung. Await gives up sooner, and says more. -->
